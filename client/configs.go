@@ -138,6 +138,11 @@ func BrokerConfigs(ctx context.Context, to kmsg.Requestor, attempt string, broke
 	return namedConfigs(ctx, to, attempt, kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(broker)), names)
 }
 
+// TopicConfigs is BrokerConfigs for a topic.
+func TopicConfigs(ctx context.Context, to kmsg.Requestor, attempt, topic string, names ...string) (map[string]string, error) {
+	return namedConfigs(ctx, to, attempt, kmsg.ConfigResourceTypeTopic, topic, names)
+}
+
 func namedConfigs(ctx context.Context, to kmsg.Requestor, attempt string, kind kmsg.ConfigResourceType, resource string, names []string) (map[string]string, error) {
 	request := kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{{ResourceType: kind, ResourceName: resource, ConfigNames: names}}}
 	response, err := request.RequestWith(ctx, to)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"sluice/client"
+	"sluice/client/partitions"
 	"sluice/internal/timespan"
 	"sluice/internal/units"
 	"sluice/protocol/ext/queuewire"
@@ -100,7 +101,7 @@ func waitingJobs(d Description, err error) string {
 }
 
 // ForecastGrowth returns the warnings for adding partitions to a topic, which moves keys away from their
-// earlier jobs. It knows only the queues that the caller may see.
+// earlier jobs and records. It knows only the queues that the caller may see.
 func (c *Client) ForecastGrowth(ctx context.Context, topic string) (warnings []string) {
 	ctx, cancel := client.WithHalfTheTime(ctx)
 	defer cancel()
@@ -117,6 +118,12 @@ func (c *Client) ForecastGrowth(ctx context.Context, topic string) (warnings []s
 		if jobs := waitingJobs(d, nil); jobs != "" && effectsOf(d.Configs).ordered && slices.Contains(d.Topics, topic) {
 			warnings = append(warnings, fmt.Sprintf("with more partitions, queue %s may run a key's new jobs before %s; let its workers finish those first", d.Name, jobs))
 		}
+	}
+	if len(warnings) > 0 {
+		return warnings
+	}
+	if warning := partitions.GrowthWarning(ctx, c.kafka, topic); warning != "" {
+		warnings = append(warnings, warning)
 	}
 	return warnings
 }

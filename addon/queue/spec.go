@@ -245,6 +245,12 @@ func MayHaveCreated(configs map[string]string) bool {
 	return configs[retentionKey] == "-1"
 }
 
+// ChoosesTopicConfig reports whether the queue's own topic gets a config from Create or the broker, and not
+// from the defaults of all topics.
+func (s *Spec) ChoosesTopicConfig(name string) bool {
+	return s.sourceConfigs()[name] != nil || slices.Contains([]string{retentionKey, queuewire.KeepFinishedMs, queuewire.KeepUnfinished}, name)
+}
+
 // sourceConfigs returns the configs of a topic that Create makes.
 func (s *Spec) sourceConfigs() map[string]*string {
 	configs := map[string]*string{"message.timestamp.type": new("LogAppendTime"), cleanupPolicyKey: new("delete")}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -19,18 +20,24 @@ import (
 type checker struct {
 	problems  problems
 	declared  map[[2]string]Place // by kind and name
-	subjects  map[string]bool     // that the file declares
+	subjects  map[string]Place    // that the file declares
 	holders   map[string]*Schema  // the first entry of each context and schema ID
 	seedBytes int                 // of the records loaded so far
 }
 
 func (c *checker) file(f *File) {
+	c.merge(f)
+	for i := range f.Schemas {
+		c.schema(&f.Schemas[i])
+	}
+	f.Schemas = c.mergeSchemas(c.withImports(f.Schemas))
 	for _, s := range f.Schemas {
-		c.subjects[s.Subject] = true
+		c.subjects[s.Subject] = cmp.Or(c.subjects[s.Subject], s.Place)
 	}
 	for i := range f.Topics {
 		t := &f.Topics[i]
 		c.unique(t.Place, "topic", t.Name)
+		t.Unset = t.Configs.takeNulls()
 		c.seeds(t.Name, t.Configs, &t.Seeds, c.attachSchemas(t))
 	}
 	for i := range f.Queues {
@@ -57,15 +64,18 @@ func (c *checker) file(f *File) {
 	for i := range f.ACLs {
 		c.acl(&f.ACLs[i])
 	}
+	c.opposedACLs(f.ACLs)
 	for _, q := range f.Quotas {
 		entry := q.Entry()
 		c.unique(q.Place, "quota of", entry.Entity.String())
 		c.report(q.Place, entry.Entity.Check())
 		c.forbid(q.Place, len(entry.Entity) == 0, "a quota needs a user, a client-id or an ip")
-		c.forbid(q.Place, len(entry.Quotas) == 0, "a quota needs a limit, such as producer_byte_rate")
+		c.forbid(q.Place, len(entry.Quotas)+len(q.Unset()) == 0, "a quota needs a limit, such as producer_byte_rate")
 		c.forbid(q.Place, q.IP != "" && len(entry.Entity) > 1, "an ip cannot be combined with a user or a client-id")
 	}
 }
+
+func (c *checker) declares(subject string) bool { return c.subjects[subject] != Place{} }
 
 func (c *checker) forbid(p Place, wrong bool, message string) {
 	if wrong {
@@ -82,7 +92,7 @@ func (c *checker) report(p Place, err error) {
 
 func (c *checker) unique(p Place, kind, name string) {
 	if first, repeated := c.declared[[2]string{kind, name}]; repeated {
-		c.problems.add(p, "the %s %s is already declared on line %d", kind, name, first.Line)
+		c.problems.add(p, "the %s %s is already declared on %s", kind, name, first.from(p))
 		return
 	}
 	c.declared[[2]string{kind, name}] = p
@@ -90,12 +100,12 @@ func (c *checker) unique(p Place, kind, name string) {
 
 // collisions finds the new topics that Kafka would refuse, but only once the first of a pair exists.
 func (c *checker) collisions(f *File) {
-	names := map[string]string{} // by their form in metrics
+	names, places := map[string]string{}, map[string]Place{} // by their form in metrics
 	add := func(p Place, name string) {
 		key := strings.ReplaceAll(name, ".", "_")
-		names[key] = cmp.Or(names[key], name)
+		names[key], places[key] = cmp.Or(names[key], name), cmp.Or(places[key], p)
 		if names[key] != name {
-			c.problems.add(p, `the topic %s collides with %s, because Kafka treats "." and "_" alike`, name, names[key])
+			c.problems.add(p, `the topic %s collides with %s of %s, because Kafka treats "." and "_" alike`, name, names[key], places[key].from(p))
 		}
 	}
 	for _, t := range f.Topics {
@@ -110,27 +120,35 @@ func (c *checker) collisions(f *File) {
 
 // deleteOnAck finds the entries that would turn that setting of one topic on and off.
 func (c *checker) deleteOnAck(f *File) {
-	stated := map[string]bool{} // by topic
+	stated, places := map[string]bool{}, map[string]Place{} // by topic
 	for _, t := range f.Topics {
-		if value, set := t.Configs[queuewire.DeleteOnAck]; set {
-			stated[t.Name] = strings.EqualFold(value, "true")
+		if value, set := t.Configs[queuewire.DeleteOnAck]; set || slices.Contains(t.Unset, queuewire.DeleteOnAck) {
+			stated[t.Name], places[t.Name] = strings.EqualFold(value, "true"), t.Place
 		}
 	}
 	for _, q := range f.Queues {
 		if topic := cmp.Or(q.Topic, q.Name); q.DeleteOnAck != nil {
 			if on, set := stated[topic]; set && on != *q.DeleteOnAck {
-				c.problems.add(q.Place, "delete-on-ack contradicts another entry for the topic %s", topic)
+				c.problems.add(q.Place, "delete-on-ack contradicts %s for the topic %s", places[topic].from(q.Place), topic)
 			}
-			stated[topic] = *q.DeleteOnAck
+			stated[topic], places[topic] = *q.DeleteOnAck, q.Place
 		}
 	}
 }
 
 func (c *checker) queue(q *Queue) {
 	c.unique(q.Place, "queue", q.Name)
+	for _, name := range q.Configs.takeNulls() {
+		q.Configs[name] = "" // as a queue.Spec removes one
+	}
+	q.TopicUnset = q.TopicConfigs.takeNulls()
+	for _, name := range q.TopicUnset {
+		// The brokers' retention, for example, would delete waiting jobs.
+		c.forbid(q.Place, new(q.Spec()).ChoosesTopicConfig(name), name+" cannot be null, because a queue chooses it for its topic: state a value")
+	}
 	c.seeds(q.Name, q.TopicConfigs, &q.Seeds, nil)
 	if topic, shared := c.declared[[2]string{"topic", q.Name}]; shared && q.Topic == "" {
-		c.problems.add(q.Place, `a queue makes its own topic, but line %d declares it too: move its configs to topic-configs here, or add "topic: %s"`, topic.Line, q.Name)
+		c.problems.add(q.Place, `a queue makes its own topic, but %s declares it too: move its configs to topic-configs here, or add "topic: %s"`, topic.from(q.Place), q.Name)
 	}
 	s := q.Spec()
 	c.forbid(q.Place, q.Topic != "" && q.ShapesTopic(), "a queue with a shared topic cannot set its partitions, replicas, configs or records: declare them under topics")
@@ -141,14 +159,19 @@ func (c *checker) queue(q *Queue) {
 }
 
 func (c *checker) resources(f *File) {
+	for _, section := range [][]Resource{f.Brokers, f.Groups, f.ClientMetrics} {
+		for i := range section {
+			section[i].Unset = section[i].Configs.takeNulls()
+		}
+	}
 	for _, b := range f.Brokers {
 		id, err := strconv.ParseUint(b.Name, 10, 31)
 		c.forbid(b.Place, b.Name != DefaultBroker && (err != nil || fmt.Sprint(id) != b.Name), "a broker's name is its ID, or default for all")
 		c.unique(b.Place, "broker", b.Name)
 	}
 	for _, g := range f.Groups {
-		_, isQueue := c.declared[[2]string{"queue", g.Name}]
-		c.forbid(g.Place, isQueue, "this group is a queue: move the configs to its entry")
+		queue, isQueue := c.declared[[2]string{"queue", g.Name}]
+		c.forbid(g.Place, isQueue, "this group is a queue: move the configs to its entry on "+queue.from(g.Place))
 		c.unique(g.Place, "group", g.Name)
 		if g.Name != "" { // the decoder has reported that
 			c.report(g.Place, access.CheckName(access.GroupName, g.Name))
@@ -204,7 +227,7 @@ func (p Place) Resolve(name string) string {
 	return filepath.Join(filepath.Dir(p.Path), name)
 }
 
-// Password returns the user's password. It is read only when needed, so that a file can be applied
+// Password returns the user's password. Read does not call it, so that a file can be applied
 // again without its secrets. environ has the form of os.Environ.
 func (u *User) Password(environ []string) (password string, err error) {
 	source := "the variable " + u.PasswordEnv

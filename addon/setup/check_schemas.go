@@ -15,14 +15,14 @@ import (
 
 // registry checks the schemas and the registry's settings.
 func (c *checker) registry(f *File) {
-	levels := map[string]string{}
+	levels, places := map[string]string{}, map[string]Place{} // by subject
 	for i := range f.Registry {
 		s := &f.Registry[i]
-		if s.Subject != "" && !c.subjects[s.Subject] {
+		if s.Subject != "" && !c.declares(s.Subject) {
 			c.report(s.Place, access.CheckName(access.SubjectName, s.Subject))
 		}
 		c.scope(s)
-		levels[s.Subject] = s.Compatibility
+		levels[s.Subject], places[s.Subject] = s.Compatibility, s.Place
 	}
 	above := map[string]*Schema{} // the last entry of each subject so far
 	for i := range f.Schemas {
@@ -30,11 +30,14 @@ func (c *checker) registry(f *File) {
 		if s.ID == 0 && s.Subject != "" { // an entry with an ID is a copy, which must keep its name
 			c.report(s.Place, access.CheckName(access.SubjectName, s.Subject))
 		}
-		c.schema(s)
 		c.number(s, above)
 		above[s.Subject] = s
-		levels[s.Subject] = cmp.Or(levels[s.Subject], s.Compatibility)
-		c.forbid(s.Place, s.Compatibility != "" && s.Compatibility != levels[s.Subject], "an earlier entry gives this subject another compatibility")
+		if levels[s.Subject] == "" {
+			levels[s.Subject], places[s.Subject] = s.Compatibility, s.Place
+		}
+		if s.Compatibility != "" && s.Compatibility != levels[s.Subject] {
+			c.problems.add(s.Place, "%s gives this subject another compatibility", places[s.Subject].from(s.Place))
+		}
 	}
 }
 
@@ -97,6 +100,6 @@ func (c *checker) number(s *Schema, above map[string]*Schema) {
 	first := cmp.Or(c.holders[id], s)
 	c.holders[id] = first
 	if first.Loaded.Text != s.Loaded.Text {
-		c.problems.add(s.Place, "line %d gives the ID %d to another schema", first.Line, s.ID)
+		c.problems.add(s.Place, "%s gives the ID %d to another schema", first.from(s.Place), s.ID)
 	}
 }

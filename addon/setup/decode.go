@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -17,17 +18,25 @@ const nullTag = "!!null"
 type field struct {
 	name, doc string
 	required  bool
+	isPath    bool     // the value names a file
 	minimum   string   // of an integer, or ""
 	enum      []string // the texts that are allowed, or nil for any
 	index     []int
 }
 
+// knownFields has the result of fieldsOf by type, since every entry needs it.
+var knownFields sync.Map
+
 func fieldsOf(t reflect.Type) (fields []field) {
+	if known, found := knownFields.Load(t); found {
+		return known.([]field)
+	}
+	defer func() { knownFields.Store(t, fields) }()
 	for _, f := range reflect.VisibleFields(t) {
 		name, _, _ := strings.Cut(f.Tag.Get("yaml"), ",")
 		if name != "" && name != "-" {
 			enum := strings.FieldsFunc(f.Tag.Get("enum"), func(r rune) bool { return r == ',' })
-			fields = append(fields, field{name, f.Tag.Get("doc"), f.Tag.Get("required") != "", f.Tag.Get("min"), enum, f.Index})
+			fields = append(fields, field{name, f.Tag.Get("doc"), f.Tag.Get("required") != "", f.Tag.Get("path") != "", f.Tag.Get("min"), enum, f.Index})
 		}
 	}
 	return fields
@@ -72,6 +81,14 @@ func (d *decoder) resolve(n *yaml.Node) *yaml.Node {
 func (d *decoder) decode(n *yaml.Node, v reflect.Value, f field) {
 	n = d.resolve(n)
 	if n.ShortTag() == nullTag && v.Kind() != reflect.Struct {
+		switch target := v.Addr().Interface().(type) {
+		case *Limit:
+			if saysNull(n) {
+				*target = noLimit
+			}
+		case *[]ACL: // the section is there, although its last entry is gone
+			*target = []ACL{}
+		}
 		return
 	}
 	if own, ok := v.Addr().Interface().(value); ok {

@@ -34,27 +34,27 @@ type Mirror struct {
 	Login string `yaml:"login,omitempty" doc:"The name of a login file in each broker's sluice.mirror.login.dir, instead of the tls and sasl fields."`
 
 	TLS           bool   `yaml:"tls,omitempty" doc:"Connect with TLS. The other tls fields imply it."`
-	TLSCA         string `yaml:"tls-ca,omitempty" doc:"The PEM file of the certificates to trust, instead of the system's."`
-	TLSCert       string `yaml:"tls-cert,omitempty" doc:"The PEM file of the client certificate."`
-	TLSKey        string `yaml:"tls-key,omitempty" doc:"The PEM file of its private key."`
+	TLSCA         string `yaml:"tls-ca,omitempty" path:"true" doc:"The PEM file of the certificates to trust, instead of the system's."`
+	TLSCert       string `yaml:"tls-cert,omitempty" path:"true" doc:"The PEM file of the client certificate."`
+	TLSKey        string `yaml:"tls-key,omitempty" path:"true" doc:"The PEM file of its private key."`
 	TLSServerName string `yaml:"tls-server-name,omitempty" doc:"The name that the brokers' certificates have, instead of their hosts'."`
 	TLSInsecure   bool   `yaml:"tls-insecure,omitempty" doc:"Skip the verification of certificates."`
 
 	Mechanism       string `yaml:"sasl-mechanism,omitempty" enum:"PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER,GSSAPI,AWS_MSK_IAM" doc:"The SASL mechanism; by default PLAIN with sasl-user."`
 	User            string `yaml:"sasl-user,omitempty" doc:"The user, OAuth client ID or Kerberos principal."`
 	PasswordEnv     string `yaml:"password-env,omitempty" doc:"The environment variable that holds the password, client secret or access token."`
-	PasswordFile    string `yaml:"password-file,omitempty" doc:"The file whose first line holds it."`
+	PasswordFile    string `yaml:"password-file,omitempty" path:"true" doc:"The file whose first line holds it."`
 	DelegationToken bool   `yaml:"sasl-delegation-token,omitempty" doc:"The user and the password are a delegation token's ID and HMAC."`
 	TokenURL        string `yaml:"sasl-token-url,omitempty" doc:"With OAUTHBEARER, where to get access tokens."`
 	Scope           string `yaml:"sasl-scope,omitempty" doc:"The scope to request there."`
 	Extensions      List   `yaml:"sasl-extension,omitempty,flow" doc:"With OAUTHBEARER, the KEY=VALUE pairs to send with each token."`
-	Keytab          string `yaml:"sasl-keytab,omitempty" doc:"With GSSAPI, the keytab file."`
+	Keytab          string `yaml:"sasl-keytab,omitempty" path:"true" doc:"With GSSAPI, the keytab file."`
 	Service         string `yaml:"sasl-service,omitempty" doc:"With GSSAPI, the brokers' service name; by default kafka."`
 
 	Registry            string `yaml:"schema-registry,omitempty" doc:"The URL of the source's schema registry, to copy its schemas with their IDs."`
 	RegistryUser        string `yaml:"schema-registry-user,omitempty" doc:"The user there."`
 	RegistryPasswordEnv string `yaml:"schema-registry-password-env,omitempty" doc:"The environment variable that holds that user's password or, without a user, a bearer token."`
-	RegistryCA          string `yaml:"schema-registry-ca,omitempty" doc:"The PEM file of the certificates to trust for the registry."`
+	RegistryCA          string `yaml:"schema-registry-ca,omitempty" path:"true" doc:"The PEM file of the certificates to trust for the registry."`
 }
 
 func (c *checker) mirror(m *Mirror) {
@@ -75,6 +75,11 @@ func (c *checker) mirror(m *Mirror) {
 	c.forbid(m.Place, m.Login != "" && mechanism != "", "login excludes the sasl fields")
 	c.forbid(m.Place, m.Registry == "" && m.RegistryUser+m.RegistryPasswordEnv+m.RegistryCA != "", "the registry's login needs schema-registry")
 	c.forbid(m.Place, m.RegistryUser != "" && m.RegistryPasswordEnv == "", "schema-registry-user needs schema-registry-password-env")
+}
+
+// HasLogin reports whether the entry has settings for its source that a cluster does not reveal.
+func (m *Mirror) HasLogin() bool {
+	return m.mechanism()+m.Login+m.TLSCA+m.TLSCert+m.TLSServerName+m.RegistryPasswordEnv+m.RegistryCA != "" || m.TLS || m.TLSInsecure
 }
 
 func (m *Mirror) mechanism() string {

@@ -34,11 +34,13 @@ type Queue struct {
 	Configs         Configs `yaml:"configs,omitempty" doc:"Further group configs."`
 	TopicConfigs    Configs `yaml:"topic-configs,omitempty" doc:"Configs of the queue's own topic."`
 	Seeds           `yaml:",inline"`
+	// TopicUnset has the topic's configs that are null, which TopicConfigs then lacks.
+	TopicUnset []string `yaml:"-"`
 }
 
 // ShapesTopic reports whether the entry has a key for the queue's own topic.
 func (q *Queue) ShapesTopic() bool {
-	return q.Layout != Layout{} || len(q.TopicConfigs) > 0 || len(q.Loaded) > 0
+	return q.Layout != Layout{} || len(q.TopicConfigs)+len(q.TopicUnset) > 0 || len(q.Loaded) > 0
 }
 
 // An optional connects a key of a Queue with a field of a queue.Spec.

@@ -17,14 +17,27 @@ import (
 	"sluice/internal/textfile"
 )
 
-// Read reads and checks a set-up file, with the schemas and records that it names. The error has one
-// line for each problem, which begins with the file and the line.
-func Read(path string) (*File, error) {
-	text, err := textfile.ReadFile(path, maxFileBytes)
+// Read reads and checks set-up files, with the schemas and records that they name, as one declaration. A
+// directory stands for the YAML files below it. The error has one line for each problem, which begins with the
+// file and the line.
+func Read(paths ...string) (*File, error) {
+	files, err := findFiles(paths)
 	if err != nil {
-		return nil, fmt.Errorf("cannot read the set-up file: %w", err)
+		return nil, fmt.Errorf("cannot read the set-up files: %w", err)
 	}
-	return parse(path, text)
+	f, d, size := &File{}, decoder{}, 0
+	for _, path := range files {
+		text, err := textfile.ReadFile(path, maxFileBytes)
+		if err != nil {
+			return nil, fmt.Errorf("cannot read the set-up file: %w", err)
+		}
+		size += len(text)
+		if size > maxFileBytes {
+			return nil, fmt.Errorf("with %s, the set-up files exceed %d MiB", path, maxFileBytes>>20)
+		}
+		d.decodeFile(f, path, text)
+	}
+	return checked(f, d.problems)
 }
 
 // ReadFrom is Read for a stream. The files that it names are relative to the working directory.
@@ -37,11 +50,16 @@ func ReadFrom(r io.Reader, name string) (*File, error) {
 }
 
 func parse(path string, text []byte) (*File, error) {
-	f, err := decodeFile(path, text)
-	if err != nil { // the checks would only repeat its problems
-		return nil, err
+	f, d := &File{}, decoder{}
+	d.decodeFile(f, path, text)
+	return checked(f, d.problems)
+}
+
+func checked(f *File, undecoded problems) (*File, error) {
+	if len(undecoded) > 0 { // the checks would only repeat them
+		return nil, errors.Join(undecoded...)
 	}
-	c := checker{declared: map[[2]string]Place{}, subjects: map[string]bool{}, holders: map[string]*Schema{}}
+	c := checker{declared: map[[2]string]Place{}, subjects: map[string]Place{}, holders: map[string]*Schema{}}
 	c.file(f)
 	if len(c.problems) > 0 {
 		return nil, errors.Join(c.problems...)
@@ -49,18 +67,22 @@ func parse(path string, text []byte) (*File, error) {
 	return f, nil
 }
 
-func decodeFile(path string, text []byte) (*File, error) {
-	root, err := parseYAML(path, text)
-	if err != nil {
-		return nil, err
+// decodeFile adds the entries of a file's documents to f.
+func (d *decoder) decodeFile(f *File, path string, text []byte) {
+	d.path = path
+	roots, err := parseYAML(path, text)
+	if err != nil && len(d.problems) < maxProblems {
+		d.problems = append(d.problems, err)
 	}
-	f, d := &File{}, decoder{path: path}
-	d.decode(root, reflect.ValueOf(f).Elem(), field{name: "the file"})
-	return f, errors.Join(d.problems...)
+	for _, root := range roots {
+		var document File
+		d.decode(root, reflect.ValueOf(&document).Elem(), field{name: "the file"})
+		f.join(&document)
+	}
 }
 
-// parseYAML returns the only document.
-func parseYAML(path string, text []byte) (root *yaml.Node, _ error) {
+// parseYAML returns the documents that are not empty.
+func parseYAML(path string, text []byte) (roots []*yaml.Node, _ error) {
 	isJSON := bytes.HasPrefix(bytes.TrimSpace(text), []byte("{")) && json.Valid(text)
 	for i, line := range bytes.Split(text, []byte("\n")) {
 		if !utf8.Valid(line) {
@@ -71,22 +93,23 @@ func parseYAML(path string, text []byte) (root *yaml.Node, _ error) {
 		}
 	}
 	if isJSON {
-		return parseJSON(path, text)
+		root, err := parseJSON(path, text)
+		if err != nil {
+			return nil, err
+		}
+		return []*yaml.Node{root}, nil
 	}
 	for documents := yaml.NewDecoder(bytes.NewReader(text)); ; {
 		var document yaml.Node
 		switch err := documents.Decode(&document); {
-		case errors.Is(err, io.EOF) && root == nil: // as a failed export leaves it
+		case errors.Is(err, io.EOF) && roots == nil: // as a failed export leaves it
 			return nil, fmt.Errorf("%s is empty; a file that declares nothing has the text {}", path)
 		case errors.Is(err, io.EOF):
-			return root, nil
+			return roots, nil
 		case err != nil:
 			return nil, syntaxError(path, text, err)
-		case document.Content[0].ShortTag() == nullTag:
-		case root != nil:
-			return nil, Place{path, document.Line}.Wrap(errors.New(`a second document begins here: remove the "---", and join the sections`))
-		default:
-			root = document.Content[0]
+		case document.Content[0].ShortTag() != nullTag:
+			roots = append(roots, document.Content[0])
 		}
 	}
 }

@@ -1,6 +1,8 @@
 package setup
 
 import (
+	"slices"
+
 	"sluice/addon/records/pipeline"
 	"sluice/addon/registry/schemas"
 )
@@ -14,12 +16,14 @@ func (c *checker) attachSchemas(t *Topic) map[schemas.Part]*schemas.Local {
 		file, message string
 	}{{schemas.Key, t.KeySchemaFile, t.KeyMessage}, {schemas.Value, t.ValueSchemaFile, t.ValueMessage}} {
 		c.forbid(t.Place, p.file == "" && p.message != "", p.part.String()+"-message needs "+p.part.String()+"-schema-file")
+		c.forbid(t.Place, p.file != "" && slices.Contains(t.Unset, p.part.Config()), p.part.String()+"-schema-file excludes a null for "+p.part.Config())
+		subject := p.part.SubjectIn(t.Name, t.Configs)
 		local, err := t.attach(p.part, p.file, p.message)
 		switch {
 		case err != nil:
 			c.problems.add(t.Place, "the %s's schema: %v", p.part, err)
-		case local != nil && c.subjects[p.part.SubjectIn(t.Name, t.Configs)]:
-			c.problems.add(t.Place, "the %s has both a schema file and the subject %s", p.part, p.part.SubjectIn(t.Name, t.Configs))
+		case local != nil && c.declares(subject):
+			c.problems.add(t.Place, "the %s has both a schema file and the subject %s of %s", p.part, subject, c.subjects[subject].from(t.Place))
 		case local != nil:
 			attached[p.part] = local
 		}

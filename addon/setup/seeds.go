@@ -20,7 +20,7 @@ const bytesPerRecord = 256
 
 func (c *checker) seeds(topic string, configs Configs, s *Seeds, attached map[schemas.Part]*schemas.Local) {
 	isJSON := func(part schemas.Part) bool {
-		return c.subjects[part.SubjectIn(topic, configs)] || attached[part] != nil
+		return c.declares(part.SubjectIn(topic, configs)) || attached[part] != nil
 	}
 	o := recordjson.InputOptions{KeepPartition: true, KeyIsJSON: isJSON(schemas.Key), ValueIsJSON: isJSON(schemas.Value)}
 	before := len(c.problems)

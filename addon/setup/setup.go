@@ -15,16 +15,17 @@ import (
 	"sluice/internal/auth/acl"
 )
 
-// Limits on a set-up file.
+// Limits on a declaration, which is all of its set-up files together.
 const (
 	maxFileBytes = 16 << 20
+	maxFiles     = 10_000    // and directories
 	maxSeedBytes = 256 << 20 // of all records together, which stay in memory
 	maxValues    = 2_000_000 // after the expansion of YAML aliases
 	maxDepth     = 100
 	maxProblems  = 20 // that an error lists
 )
 
-// File is a set-up file.
+// File is a declaration: the entries of one or more set-up files.
 type File struct {
 	Topics  []Topic  `yaml:"topics,omitempty" doc:"Topics to create."`
 	Queues  []Queue  `yaml:"queues,omitempty" doc:"Queues to create, with the options of sluice queue create."`
@@ -47,13 +48,25 @@ const DefaultBroker = "default"
 type Resource struct {
 	Place   `yaml:"-"`
 	Name    string  `yaml:"name" required:"true" doc:"What has the configs."`
-	Configs Configs `yaml:"configs" doc:"The configs to set."`
+	Configs Configs `yaml:"configs" doc:"The configs to set. null returns one to its default."`
+	// Unset has the configs that are null, which Configs then lacks.
+	Unset []string `yaml:"-"`
 }
 
 // Place is where an entry stands.
 type Place struct {
 	Path string
 	Line int
+}
+
+func (p Place) place() Place { return p }
+
+// from names the place in a message about another.
+func (p Place) from(other Place) string {
+	if p.Path == other.Path {
+		return fmt.Sprintf("line %d", p.Line)
+	}
+	return fmt.Sprintf("%s:%d", p.Path, p.Line)
 }
 
 // Wrap prefixes an error, which may be nil, with the place.
@@ -76,11 +89,13 @@ type Topic struct {
 	Layout `yaml:",inline"`
 	Seeds  `yaml:",inline"`
 
-	Configs Configs `yaml:"configs,omitempty" doc:"Topic configs, such as retention.ms."`
+	Configs Configs `yaml:"configs,omitempty" doc:"Topic configs, such as retention.ms. null returns one to its default."`
+	// Unset has the configs that are null, which Configs then lacks.
+	Unset []string `yaml:"-"`
 
-	ValueSchemaFile string `yaml:"value-schema-file,omitempty" doc:"A .proto, descriptor set, .avsc or JSON Schema file to attach, for values without a registry."`
+	ValueSchemaFile string `yaml:"value-schema-file,omitempty" path:"true" doc:"A .proto, descriptor set, .avsc or JSON Schema file to attach, for values without a registry."`
 	ValueMessage    string `yaml:"value-message,omitempty" doc:"The Protobuf message of that file, if it has several."`
-	KeySchemaFile   string `yaml:"key-schema-file,omitempty" doc:"The same for keys."`
+	KeySchemaFile   string `yaml:"key-schema-file,omitempty" path:"true" doc:"The same for keys."`
 	KeyMessage      string `yaml:"key-message,omitempty" doc:"The keys' Protobuf message."`
 }
 
@@ -114,14 +129,14 @@ type Record struct {
 type Schema struct {
 	Place         `yaml:"-"`
 	Subject       string      `yaml:"subject" required:"true" doc:"The subject. The first records of TOPIC are encoded with TOPIC-key and TOPIC-value."`
-	ID            int32       `yaml:"id,omitempty" min:"1" doc:"The ID that the schema must get. The registry then checks no compatibility."`
+	ID            int32       `yaml:"id,omitempty" min:"1" doc:"The ID that the schema must get. Compatibility is then checked only if the subject already has versions."`
 	Version       int32       `yaml:"version,omitempty" min:"1" doc:"With id, the version's number; by default one more than that of the subject's entry above."`
 	Deleted       bool        `yaml:"deleted,omitempty" doc:"With id, whether the version is deleted softly."`
 	Metadata      Document    `yaml:"metadata,omitempty" doc:"With id, the schema's metadata, as the registry's API has it."`
 	Rules         Document    `yaml:"rules,omitempty" doc:"With id, the schema's rule set, as the registry's API has it."`
 	Type          string      `yaml:"type,omitempty" enum:"avro,protobuf,json" doc:"The format. By default it follows from the file's name, or is avro."`
 	Compatibility string      `yaml:"compatibility,omitempty" enum:"NONE,BACKWARD,BACKWARD_TRANSITIVE,FORWARD,FORWARD_TRANSITIVE,FULL,FULL_TRANSITIVE" doc:"The subject's compatibility level."`
-	References    []Reference `yaml:"references,omitempty" doc:"The schemas that this one imports."`
+	References    []Reference `yaml:"references,omitempty" doc:"The schemas that this one imports. Without the key, those of a file are sought beside it."`
 	File          string      `yaml:"file,omitempty" doc:"The file that holds the schema."`
 	Text          Document    `yaml:"schema,omitempty" doc:"The schema itself, as text or, for Avro and JSON Schema, as YAML."`
 	// Loaded has the type and the text, but no references.
@@ -164,7 +179,7 @@ type User struct {
 	Place        `yaml:"-"`
 	Name         string `yaml:"name" required:"true" doc:"The user's name."`
 	PasswordEnv  string `yaml:"password-env,omitempty" doc:"The environment variable that holds the password."`
-	PasswordFile string `yaml:"password-file,omitempty" doc:"The file whose first line is the password."`
+	PasswordFile string `yaml:"password-file,omitempty" path:"true" doc:"The file whose first line is the password."`
 	Mechanisms   List   `yaml:"mechanisms,omitempty,flow" enum:"SCRAM-SHA-256,SCRAM-SHA-512" doc:"The mechanisms that the user can log in by; by default both."`
 	Iterations   int32  `yaml:"iterations,omitempty" min:"1" doc:"The iterations of a password that is set, from 4096 to 16384."`
 }
@@ -198,7 +213,7 @@ func (a *ACL) Names() map[acl.ResourceType]*List {
 // DefaultEntity is the name of a quota's entity that stands for every other.
 const DefaultEntity = "<default>"
 
-// Quota declares the quotas of one entity. A limit of 0 is not set.
+// Quota declares the quotas of one entity. A limit of 0 is not set, and one that is null is noLimit.
 type Quota struct {
 	Place    `yaml:"-"`
 	User     string `yaml:"user,omitempty" doc:"A user's name, or <default>."`
@@ -238,9 +253,19 @@ func (q *Quota) Entry() access.Quota {
 		}
 	}
 	for key, limit := range q.Limits() {
-		if *limit != 0 {
+		if *limit > 0 {
 			entry.Quotas[key] = float64(*limit)
 		}
 	}
 	return entry
+}
+
+// Unset returns the keys of the limits that are null.
+func (q *Quota) Unset() (keys []string) {
+	for key, limit := range q.Limits() {
+		if *limit == noLimit {
+			keys = append(keys, key)
+		}
+	}
+	return keys
 }

@@ -53,8 +53,8 @@ func TestJSONSchema(t *testing.T) {
 	}
 	shop, _ := os.ReadFile("testdata/shop.yaml")
 	for file, valid := range map[string]bool{string(shop): true, "topics: [{name: a, partition: 1}]": false, "queues: [{fifo: true}]": false} {
-		root, _ := parseYAML("", []byte(file))
-		if err := parsed.Validate(new(decoder).appendJSON(nil, root, 0)); (err == nil) != valid {
+		roots, _ := parseYAML("", []byte(file))
+		if err := parsed.Validate(new(decoder).appendJSON(nil, roots[0], 0)); (err == nil) != valid {
 			t.Errorf("%.40q: %v", file, err)
 		}
 	}
@@ -65,8 +65,9 @@ func FuzzDecode(f *testing.F) {
 	f.Add(shop)
 	f.Add([]byte(`{"topics": [{"name": "t", "values": ["\ud83d\ude00", 1, null]}]}`))
 	f.Fuzz(func(t *testing.T, text []byte) {
-		file, err := decodeFile("setup.yaml", text) // not parse, which would open any file that the input names
-		if err != nil {
+		file, d := new(File), new(decoder)
+		d.decodeFile(file, "setup.yaml", text) // not parse, which would open any file that the input names
+		if len(d.problems) > 0 {
 			return
 		}
 		if err := file.Write(new(bytes.Buffer)); err != nil {

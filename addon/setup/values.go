@@ -3,8 +3,11 @@ package setup
 // The types of values that a file may write in more than one way.
 
 import (
+	"cmp"
 	"encoding/json"
+	"maps"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -35,9 +38,33 @@ func (*List) jsonSchema(f field) object {
 	return object{"anyOf": []object{textSchema(f), {"type": "array", "items": textSchema(f)}}}
 }
 
+// null is the value of such a config until the checker takes it out.
+const null = "\x00null"
+
+// saysNull is false for a key without any value. That may be a slip, which must not reset a retention.
+func saysNull(n *yaml.Node) bool {
+	n = cmp.Or(n.Alias, n)
+	return n.ShortTag() == nullTag && n.Value != ""
+}
+
+// takeNulls removes the configs that are null, and returns their names.
+func (c Configs) takeNulls() (names []string) {
+	for _, name := range slices.Sorted(maps.Keys(c)) {
+		if c[name] == null {
+			names = append(names, name)
+			delete(c, name)
+		}
+	}
+	return names
+}
+
 func (c *Configs) decode(d *decoder, n *yaml.Node, f field) {
 	*c = Configs{}
 	for _, entry := range d.entries(n, f) {
+		if saysNull(entry.value) {
+			(*c)[entry.key.Value] = null
+			continue
+		}
 		var parts []string
 		for _, item := range d.oneOrMore(entry.value) {
 			parts = append(parts, d.text(item, field{name: entry.key.Value}))
@@ -51,7 +78,7 @@ func (c *Configs) decode(d *decoder, n *yaml.Node, f field) {
 }
 
 func (*Configs) jsonSchema(field) object {
-	return object{"type": "object", "additionalProperties": object{"type": []string{"string", "number", "boolean", "array"}}}
+	return object{"type": "object", "additionalProperties": object{"type": []string{"string", "number", "boolean", "array", "null"}}}
 }
 
 // Duration is written as 500ms, 30s or 4d.
@@ -80,6 +107,9 @@ func (v Duration) MarshalYAML() (any, error) {
 // Limit is the value of a quota.
 type Limit float64
 
+// noLimit removes a quota.
+const noLimit Limit = -1
+
 func (v *Limit) decode(d *decoder, n *yaml.Node, f field) {
 	text, _ := units.Config(f.name, d.text(n, f)) // what has a wrong unit is not a number below
 	number, err := strconv.ParseFloat(text, 64)
@@ -89,7 +119,7 @@ func (v *Limit) decode(d *decoder, n *yaml.Node, f field) {
 	*v = Limit(number)
 }
 
-func (*Limit) jsonSchema(field) object { return object{"type": []string{"number", "string"}} }
+func (*Limit) jsonSchema(field) object { return object{"type": []string{"number", "string", "null"}} }
 
 // MarshalYAML implements yaml.Marshaler. The library would print a million with an exponent.
 func (v Limit) MarshalYAML() (any, error) {

@@ -3,6 +3,7 @@ package access
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 
@@ -50,19 +51,25 @@ func ListCredentials(ctx context.Context, cl *kgo.Client, names ...string) ([]Cr
 
 // SetCredential creates or replaces a credential. The password is salted and hashed before it is sent.
 func SetCredential(ctx context.Context, cl *kgo.Client, c Credential, password string) error {
-	upsert := kadm.UpsertSCRAM{
-		User: c.User, Mechanism: c.Mechanism, Iterations: c.Iterations, Password: password,
-	}
-	altered, err := kadm.NewClient(cl).AlterUserSCRAMs(ctx, nil, []kadm.UpsertSCRAM{upsert})
-	attempt := fmt.Sprintf("store the %s credential", upsert.Mechanism)
-	return client.Failed(attempt, cmp.Or(err, altered[c.User].Err), altered[c.User].ErrMessage)
+	return SetPassword(ctx, cl, []Credential{c}, password)
 }
 
-// SetPassword stores a password in each credential. A change of password must name all of a user's
-// credentials, or the old password still logs in with the others.
+// SetPassword stores a password in each credential of one user. A change of password must name all of them, or
+// the old password still logs in with the others. They share a new salt, by which Logins recognizes them.
 func SetPassword(ctx context.Context, cl *kgo.Client, credentials []Credential, password string) error {
+	if password == "" {
+		return errors.New("the password is empty")
+	}
+	salt := []byte(rand.Text())
 	for _, c := range credentials {
-		if err := SetCredential(ctx, cl, c, password); err != nil {
+		attempt := fmt.Sprintf("store the %s credential", c.Mechanism)
+		salted, err := scram.Mechanism(c.Mechanism).SaltPassword(password, salt, int(c.Iterations))
+		if err != nil {
+			return client.Failed(attempt, err, "")
+		}
+		upsert := kadm.UpsertSCRAM{User: c.User, Mechanism: c.Mechanism, Iterations: c.Iterations, Salt: salt, SaltedPassword: salted}
+		altered, err := kadm.NewClient(cl).AlterUserSCRAMs(ctx, nil, []kadm.UpsertSCRAM{upsert})
+		if err := client.Failed(attempt, cmp.Or(err, altered[c.User].Err), altered[c.User].ErrMessage); err != nil {
 			return err
 		}
 	}

@@ -1,4 +1,4 @@
-// Package partitions deletes the records of partitions and elects their leaders. It has no state.
+// Package partitions deletes the records of partitions, elects their leaders, and warns of adding more. It has no state.
 package partitions
 
 import (

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/addon/console/call"
+	"sluice/addon/records/topicschema"
 	kafkaclient "sluice/client"
 	"sluice/client/retention"
 	"sluice/internal/units"
@@ -137,7 +138,7 @@ func alterConfig(c *call.Call, q configChange) (call.Empty, error) {
 	if err := checkBroker(c, q.ConfigResource); err != nil {
 		return call.Empty{}, err
 	}
-	return call.Empty{}, call.Refusal(kafkaclient.AlterConfigs(c, c.Client, configKinds[q.Kind].resource, q.Name, change))
+	return call.Empty{}, call.Refusal(topicschema.AlterConfigs(c, c.Client, configKinds[q.Kind].resource, q.Name, change))
 }
 
 // ConfigValue converts the units in a value that a user typed.

@@ -10,6 +10,7 @@ import (
 	"sluice/addon/console/call"
 	"sluice/addon/records/pipeline"
 	"sluice/addon/records/recordjson"
+	"sluice/addon/records/topicschema"
 	"sluice/addon/registry/schemas"
 	"sluice/broker/web"
 	kafkaclient "sluice/client"
@@ -101,5 +102,5 @@ func attachSchema(c *call.Call, q schemaUpload) (call.Empty, error) {
 		change.Op = kmsg.IncrementalAlterConfigOpSet
 		change.Value = &value
 	}
-	return call.Empty{}, call.Refusal(kafkaclient.AlterConfigs(c, c.Client, kmsg.ConfigResourceTypeTopic, q.Topic, change))
+	return call.Empty{}, call.Refusal(topicschema.AlterConfigs(c, c.Client, kmsg.ConfigResourceTypeTopic, q.Topic, change))
 }

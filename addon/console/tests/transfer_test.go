@@ -144,12 +144,17 @@ func TestSchemaFiles(t *testing.T) {
 		alice.expect(2, "GET topic/schemas?topic=t", 200, `{"key":false,"value":true}`)
 		alice.expect(2, "POST records/search?topic=t&filter="+url.QueryEscape(".value.total.cents < 10"), 200, `"format":"Protobuf"`)
 
+		const unusable, detach = `PUT configs?kind=topic&name=t {"key":"sluice.value.schema","value":"{"}`, `PUT topic/schemas?topic=t {"file":null}`
+		admin.expect(1, upload("shop.desc", set, `,"message":"Order"`), 400, "the field total would be read as sum")
+		admin.expect(1, unusable, 400, "would change what the topic's records say")
+		admin.expect(1, detach, 200)
 		admin.expect(1, upload("shop.desc", set, `,"message":"Order"`), 200)
 		alice.expect(2, "GET records/export?topic=t&decode=true", 200, `"value":{"sum":{"cents":"5"}}`)
 
-		admin.expect(1, `PUT configs?kind=topic&name=t {"key":"sluice.value.schema","value":"{"}`, 200)
+		admin.expect(1, detach, 200)
+		admin.expect(1, unusable, 200)
 		alice.expect(2, "POST records/search?topic=t", 200, "is unusable")
-		admin.expect(1, `PUT topic/schemas?topic=t {"file":null}`, 200)
+		admin.expect(1, detach, 200)
 		alice.expect(2, "POST records/search?topic=t", 200, `"base64":"CgIIBQ=="`, "!problem", "!format")
 	})
 }
@@ -269,6 +274,7 @@ func TestASchemaFileAppliesToEveryWrite(t *testing.T) {
 		c.expect(0, `POST records/copy?topic=text {"target":"t","ignore_schema":true}`, 200, `"copied":"1"`, "!does not fit")
 
 		// Without a registry, the file also reads Avro that names a schema.
+		c.expect(0, `PUT topic/schemas?topic=t {"file":null}`, 200)
 		c.expect(0, upload("n.avsc", []byte(`"long"`), ""), 200)
 		c.expect(0, plain("\x00\x00\x00\x00\x01\x04"), 200, `"text":"2"`, "may be another version")
 	})
@@ -312,6 +318,7 @@ func TestSchemaFile_WarnsOfAnotherMessage(t *testing.T) {
 		c.expect(0, upload("shop.proto", shop, `,"message":"Order"`), 200)
 		c.expect(0, encoded("t", `{"id":7}`, ""), 200, "!warning")
 		c.expect(0, encoded("t", `{}`, ""), 200, "!warning")
+		c.expect(0, `PUT topic/schemas?topic=t {"file":null}`, 200)
 		c.expect(0, upload("shop.proto", shop, `,"message":"Refund"`), 200)
 		c.expect(0, "GET record?topic=t&partition=0&offset=0", 200, `"warning":"the value has only fields that Refund lacks`)
 	})

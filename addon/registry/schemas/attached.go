@@ -8,6 +8,8 @@ import (
 	"math"
 
 	"sluice/addon/registry/schema"
+	"sluice/addon/registry/schema/avro"
+	"sluice/addon/registry/schema/protobuf"
 )
 
 // maxConfigBytes is Kafka's limit on a config's value.
@@ -60,6 +62,20 @@ func Attached(configs map[string]string, part Part) (l *Local, err error) {
 		return nil, fmt.Errorf("the topic's %s is unusable: %w", part.Config(), err)
 	}
 	return l, nil
+}
+
+// Misreads returns how l would change the meaning of data that writer has encoded, or "".
+func (l *Local) Misreads(writer *Local) string {
+	if l.Type() != writer.Type() {
+		return fmt.Sprintf("the format changes from %s to %s", writer.Type(), l.Type())
+	}
+	switch reader := l.Schema.(type) {
+	case *avro.Schema:
+		return reader.Misreads(writer.Schema.(*avro.Schema))
+	case *protobuf.Schema:
+		return reader.Misreads(l.message, writer.Schema.(*protobuf.Schema), writer.message)
+	}
+	return "" // JSON describes itself
 }
 
 // Attach makes the codec decode a topic's records with the schemas in its configs, unless Use has given

@@ -1,15 +1,17 @@
 package provision
 
-// An ACL that a file lacks may be left from an earlier version of the file, or belong to another file, and the
+// An ACL that a declaration lacks may be left from an earlier version of it, or belong to another one, and the
 // cluster does not say which. Keeping it would keep access that an edit takes away, and deleting it could cut off
-// another team's application. So only the user can choose to delete it. Otherwise the plan refuses if the file names
-// its principal and resource pattern, and warns if it names only the principal, as two files often do.
+// another team's application. So only the user can choose to delete it. Otherwise the plan refuses an ALLOW, and a
+// DENY that takes away what the declaration allows. Any other DENY gets a warning.
 
 import (
 	"context"
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/addon/setup"
 	"sluice/client/access"
@@ -39,23 +41,47 @@ func (s aclSet) with(bindings []acl.Binding) aclSet {
 
 func (s aclSet) has(b acl.Binding) bool { return s[scopeOf(b)][b] }
 
+// widerScopes returns the scopes whose pattern matches every name that the binding's does, its own included.
+func widerScopes(b acl.Binding) []aclScope {
+	scopes := []aclScope{scopeOf(b), {b.Principal, acl.Wildcard, b.Type, acl.Literal}}
+	if b.Pattern == acl.Literal && b.Name == acl.Wildcard { // no prefix matches all names
+		return scopes
+	}
+	for end := 1; end <= len(b.Name); end++ {
+		scopes = append(scopes, aclScope{b.Principal, b.Name[:end], b.Type, acl.Prefixed})
+	}
+	return scopes
+}
+
 // covers reports whether an ACL changes no decision beside those of the set, as after an edit that widens an entry.
 func (s aclSet) covers(b acl.Binding) bool {
-	for _, host := range []string{b.Host, acl.Wildcard} {
-		wider := b
-		wider.Host = host
-		for _, wider.Operation = range append(slices.Clip(b.Type.Operations()), acl.All) {
+	for _, scope := range widerScopes(b) {
+		for wider := range s[scope] {
 			includes := wider.Operation == acl.All || wider.Operation == b.Operation || b.Permission == acl.Allow && wider.Operation.Implies(b.Operation)
-			if includes && s.has(wider) {
+			overrides := wider.Permission == acl.Deny && wider.Operation == acl.All
+			if (wider.Host == b.Host || wider.Host == acl.Wildcard) && (overrides || includes && wider.Permission == b.Permission) {
 				return true
 			}
 		}
-		wider.Operation, wider.Permission = acl.All, acl.Deny
-		if s.has(wider) {
-			return true
-		}
 	}
 	return false
+}
+
+// deniedBy returns those of some DENY ACLs that take away a right of the set, on all names of its pattern.
+func (s aclSet) deniedBy(denials aclSet) aclSet {
+	found := aclSet{}
+	for _, bindings := range s {
+		for b := range bindings {
+			for _, scope := range widerScopes(b) {
+				for denial := range denials[scope] {
+					if b.Permission == acl.Allow && (denial.Operation == b.Operation || denial.Operation == acl.All || b.Operation == acl.All) {
+						found.with([]acl.Binding{denial})
+					}
+				}
+			}
+		}
+	}
+	return found
 }
 
 func describeRights(bindings []acl.Binding) string {
@@ -90,24 +116,49 @@ func (p *planner) acl(ctx context.Context, a setup.ACL) error {
 	return nil
 }
 
-// surplusACLs plans a principal's ACLs that the file lacks, either on the cluster or on the other resources.
-func (p *planner) surplusACLs(onCluster bool) func(context.Context, setup.ACL) error {
-	planned := map[string]bool{}
-	return func(ctx context.Context, a setup.ACL) error {
-		principal := a.Bindings[0].Principal
-		if planned[principal] {
-			return nil
+// A namedPrincipal is one whose rights the declaration states, with its first entry.
+type namedPrincipal struct {
+	setup.Place
+	principal string
+}
+
+// principalsOf includes the users without any ACL, or the removal of a user's last entry would keep its access.
+// A declaration without the section leaves all ACLs to others.
+func principalsOf(f *setup.File) (named []namedPrincipal) {
+	if f.ACLs == nil {
+		return nil
+	}
+	seen := map[string]bool{}
+	add := func(place setup.Place, principal string) {
+		if !seen[principal] {
+			named = append(named, namedPrincipal{place, principal})
 		}
+		seen[principal] = true
+	}
+	for _, a := range f.ACLs {
+		add(a.Place, a.Bindings[0].Principal)
+	}
+	for _, u := range f.Users {
+		add(u.Place, acl.UserNamed(u.Name).String())
+	}
+	return named
+}
+
+// surplusACLs plans a principal's ACLs that the file lacks, either on the cluster or on the other resources.
+func (p *planner) surplusACLs(onCluster bool) func(context.Context, namedPrincipal) error {
+	return func(ctx context.Context, a namedPrincipal) error {
+		principal := a.principal
 		existing, err := p.aclsOf(ctx, principal)
 		if err != nil {
-			return err
+			return ignore(err, kerr.SecurityDisabled) // without an authorizer, a user has no ACLs
 		}
-		planned[principal] = true
 		var surplus []acl.Binding
 		for _, bindings := range existing {
 			surplus = slices.AppendSeq(surplus, maps.Keys(bindings))
 		}
-		surplus = slices.DeleteFunc(surplus, func(b acl.Binding) bool { return p.declaredACLs.has(b) || (b.Type == acl.Cluster) != onCluster })
+		surplus = slices.DeleteFunc(surplus, func(b acl.Binding) bool {
+			return p.declaredACLs[principal].has(b) || (b.Type == acl.Cluster) != onCluster
+		})
 		slices.SortFunc(surplus, acl.Binding.Compare)
 		if !p.ReplaceACLs || len(surplus) == 0 {
 			return p.reportSurplus(a.Place, principal, surplus)
@@ -127,13 +178,20 @@ func (p *planner) surplusACLs(onCluster bool) func(context.Context, setup.ACL) e
 // reportSurplus refuses or names the ACLs that stay although the file lacks them.
 func (p *planner) reportSurplus(place setup.Place, principal string, surplus []acl.Binding) error {
 	const remedy = "`sluice acl remove` deletes single ACLs, and `sluice apply --replace-acls` all of this user that the file lacks"
+	if len(surplus) == 0 {
+		return nil
+	}
+	declared := p.declaredACLs[principal]
+	denials := slices.DeleteFunc(slices.Clone(surplus), func(b acl.Binding) bool { return b.Permission != acl.Deny })
+	blocking := declared.deniedBy(aclSet{}.with(denials))
 	var contradicted, elsewhere []acl.Binding
 	for _, b := range surplus {
 		switch {
-		case p.declaredACLs[scopeOf(b)] == nil:
-			elsewhere = append(elsewhere, b)
-		case !p.declaredACLs.covers(b):
+		case declared.covers(b):
+		case b.Permission == acl.Allow || declared[scopeOf(b)] != nil || blocking.has(b):
 			contradicted = append(contradicted, b)
+		default:
+			elsewhere = append(elsewhere, b)
 		}
 	}
 	if len(elsewhere) > 0 {
@@ -142,6 +200,6 @@ func (p *planner) reportSurplus(place setup.Place, principal string, surplus []a
 	if len(contradicted) == 0 {
 		return nil
 	}
-	return p.refuse(place, "%s keeps %s, which the file lacks; if another file or application needs that, add it to this file; otherwise %s",
+	return p.refuse(place, "%s keeps %s, which the file lacks; if that is needed, declare it, or apply all files that name this user together; otherwise %s",
 		principal, describeRights(contradicted), remedy)
 }

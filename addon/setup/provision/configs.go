@@ -3,6 +3,7 @@ package provision
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"regexp"
@@ -13,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/addon/records/topicschema"
 	"sluice/addon/setup"
 	"sluice/client"
 	"sluice/client/retention"
@@ -87,41 +89,70 @@ func (p *planner) broker(ctx context.Context, b setup.Resource) error {
 	return p.resource(brokerKind)(ctx, b)
 }
 
-// resource plans the configs that differ. A secret counts as equal if it is set.
+// unset is how a step shows a config that returns to its default.
+const unset = "(unset)"
+
+// resource plans the configs that differ. A secret cannot be compared, so it is always set.
 func (p *planner) resource(k configKind) func(context.Context, setup.Resource) error {
 	return func(ctx context.Context, r setup.Resource) error {
-		if len(r.Configs) == 0 {
+		if len(r.Configs)+len(r.Unset) == 0 {
 			return nil
 		}
 		current, secret, err := ownConfigs(ctx, p.configReader(k), k, r.Name)
 		if err != nil {
 			return err
 		}
-		var changes []client.ConfigChange
-		shown := map[string]string{}
-		for _, key := range slices.Sorted(maps.Keys(r.Configs)) {
-			if have, set := current[key]; set && client.SameValue(have, r.Configs[key]) || slices.Contains(secret, key) && !p.SetPasswords {
-				continue
-			}
-			changes = append(changes, client.ConfigChange{Name: key, Value: new(r.Configs[key])})
-			shown[key] = r.Configs[key]
-			if secretKey.MatchString(key) {
-				shown[key] = "(secret)"
-			}
-		}
+		changes := changesTo(r, current, secret)
 		if len(changes) == 0 {
 			return nil
 		}
-		p.add(r.Place, Step{Action: "update", Kind: k.noun, Name: r.Name, Detail: pairs(shown)},
-			func(ctx context.Context, c *connection) error {
-				return client.AlterConfigs(ctx, c.kafka, k.resource, k.onWire(r.Name), changes...)
-			})
-		if err := client.ValidateConfigs(ctx, p.Kafka, k.resource, k.onWire(r.Name), changes...); err != nil {
+		err = topicschema.ValidateConfigs(ctx, p.Kafka, k.resource, k.onWire(r.Name), changes...)
+		if errors.Is(err, topicschema.ErrMisread) {
+			err = p.refuse(r.Place, "%v", err)
+			changes = slices.DeleteFunc(changes, func(c client.ConfigChange) bool { return c.Value != nil && topicschema.IsAttachment(c.Name) })
+		}
+		if err != nil || len(changes) == 0 {
 			return err
 		}
+		step := Step{Action: "update", Kind: k.noun, Name: r.Name, Detail: describeChanges(changes)}
+		step.Unverified = !slices.ContainsFunc(changes, func(c client.ConfigChange) bool { return c.Value == nil || !slices.Contains(secret, c.Name) })
+		p.add(r.Place, step, func(ctx context.Context, c *connection) error {
+			return topicschema.AlterConfigs(ctx, c.kafka, k.resource, k.onWire(r.Name), changes...)
+		})
 		p.forecast(ctx, k, r.Name, changes)
 		return nil
 	}
+}
+
+// changesTo takes the results of ownConfigs.
+func changesTo(r setup.Resource, current map[string]string, secret []string) (changes []client.ConfigChange) {
+	for _, key := range r.Unset {
+		if _, set := current[key]; set || slices.Contains(secret, key) {
+			changes = append(changes, client.ConfigChange{Name: key, Op: kmsg.IncrementalAlterConfigOpDelete})
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(r.Configs)) {
+		// The plan adds configs that a queue needs, and the file's null overrides those.
+		if have, set := current[key]; (!set || !client.SameValue(have, r.Configs[key])) && !slices.Contains(r.Unset, key) {
+			changes = append(changes, client.ConfigChange{Name: key, Value: new(r.Configs[key])})
+		}
+	}
+	return changes
+}
+
+func describeChanges(changes []client.ConfigChange) string {
+	shown := map[string]string{}
+	for _, c := range changes {
+		switch {
+		case c.Value == nil:
+			shown[c.Name] = unset
+		case secretKey.MatchString(c.Name):
+			shown[c.Name] = "(secret)"
+		default:
+			shown[c.Name] = *c.Value
+		}
+	}
+	return pairs(shown)
 }
 
 // forecast adds the records that changes of configs delete to the plan.
@@ -131,7 +162,7 @@ func (p *planner) forecast(ctx context.Context, k configKind, name string, chang
 	}
 	change := retention.Change{Source: k.source, Topic: name}
 	for _, c := range changes {
-		change.Configs = append(change.Configs, kadm.AlterConfig{Name: c.Name, Value: c.Value})
+		change.Configs = append(change.Configs, kadm.AlterConfig{Name: c.Name, Op: kadm.IncrementalOp(c.Op), Value: c.Value})
 	}
 	found, all := retention.Check(ctx, p.Kafka, change), &p.plan.Retention
 	all.Unknown = cmp.Or(all.Unknown, found.Unknown)

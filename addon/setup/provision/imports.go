@@ -3,11 +3,13 @@ package provision
 // Schemas whose entries state their IDs.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"sluice/addon/registry/schemas"
 	"sluice/addon/setup"
@@ -111,10 +113,13 @@ func (p *planner) importSchema(split schemaSplit) func(context.Context, setup.Sc
 	return func(ctx context.Context, s setup.Schema) error {
 		v, _, err := p.parse(ctx, s)
 		if err == nil {
-			_, err = p.compatibility(ctx, s, v)
+			v.effectiveLevel, err = p.compatibility(ctx, s, v)
+		}
+		if err == nil && split.lacks(s) && !s.Deleted {
+			err = p.checkImport(ctx, v)
 		}
 		if err != nil {
-			return err
+			return p.refuseBreak(s, err)
 		}
 		v.fixedID = s.ID
 		registered := schemas.Version{Subject: s.Subject, Version: int(s.Version), ID: s.ID}
@@ -135,6 +140,41 @@ func (p *planner) importSchema(split schemaSplit) func(context.Context, setup.Sc
 		}
 		return err
 	}
+}
+
+// checkImport does what a registry omits for a schema with an ID. Only a new subject takes a history unchecked: it
+// has no consumers yet, and the history had its own levels.
+func (p *planner) checkImport(ctx context.Context, v *version) error {
+	s := v.entry
+	stored, err := p.remainingVersions(ctx, s.Subject)
+	if err != nil || len(stored) == 0 || stored[len(stored)-1].Version > int(s.Version) { // the last: it fills a gap
+		return err
+	}
+	lenient, err := p.hasLenientPolicy(ctx, s.Subject)
+	if err != nil {
+		return err
+	}
+	return p.checkEvolution(ctx, s.Subject, v, stored, cmp.Or(v.level, v.effectiveLevel), lenient)
+}
+
+// hasLenientPolicy returns the compatibilityPolicy that a subject has, or gets from the file.
+func (p *planner) hasLenientPolicy(ctx context.Context, subject string) (bool, error) {
+	const field = "compatibilityPolicy"
+	for _, scope := range []string{subject, schemas.ContextOf(subject), schemas.GlobalScope} {
+		policy := p.declaredScope(scope).Fields[field]
+		if policy == nil {
+			current, err := p.Registry.Config(ctx, scope)
+			// A user may change a subject without the right to read the outer scopes, and older registries lack them.
+			if refused, _ := errors.AsType[*schemas.Error](err); err != nil && (refused == nil || refused.Status/100 != 4) {
+				return false, err
+			}
+			policy = current[field]
+		}
+		if policy != nil {
+			return strings.EqualFold(string(policy), `"LENIENT"`), nil
+		}
+	}
+	return false, nil
 }
 
 // endImport frees a subject that an interrupted run has left in IMPORT mode.

@@ -59,16 +59,22 @@ func (p *planner) mirror(ctx context.Context, m setup.Mirror) error {
 	if !change.Shows(existing) {
 		changed = append(changed, "what it copies")
 	}
-	if p.SetPasswords || !slices.Equal(m.From, existing.Seeds) || definition.WithoutSecrets(m.Registry) != existing.Registry {
-		source, err := m.Source(p.Environ)
-		if err != nil {
+	moved := !slices.Equal(m.From, existing.Seeds) || definition.WithoutSecrets(m.Registry) != existing.Registry
+	unverified := len(changed) == 0 && !moved
+	if needed := moved || p.SetPasswords; needed || m.HasLogin() { // a cluster does not reveal a login
+		switch source, err := m.Source(p.Environ); {
+		case err == nil:
+			change.Source = &source
+			changed = append(changed, "its source and login")
+		case needed:
 			return err
+		default: // a pipeline or an export may lack the secrets
+			p.note(m.Place, "mirror %s keeps its login, because %v", m.Name, err)
 		}
-		change.Source = &source
-		changed = append(changed, "its source and login")
 	}
 	if len(changed) > 0 {
-		p.add(m.Place, Step{Action: "update", Kind: "mirror", Name: m.Name, Detail: strings.Join(changed, ", ")}, func(ctx context.Context, _ *connection) error {
+		step := Step{Action: "update", Kind: "mirror", Name: m.Name, Detail: strings.Join(changed, ", "), Unverified: unverified}
+		p.add(m.Place, step, func(ctx context.Context, _ *connection) error {
 			return mirrors.Alter(ctx, p.Kafka, existing, change)
 		})
 	}

@@ -67,7 +67,7 @@ func (p *planner) prefetch(ctx context.Context) {
 		quotas, err := access.DescribeQuotas(ctx, p.Kafka, access.QuotaFilter{})
 		p.known.quotas = groupBy(quotas, err, func(q access.Quota) string { return q.Entity.String() })
 	}
-	if len(p.file.ACLs) >= client.Many {
+	if p.file.ACLs != nil && len(p.file.ACLs)+len(p.file.Users) >= client.Many {
 		if bindings, err := access.DescribeACLs(ctx, p.Kafka, acl.Everything()); err == nil {
 			p.known.acls = map[string]aclSet{}
 			for principal, own := range groupBy(bindings, nil, func(b acl.Binding) string { return b.Principal }) {

@@ -44,8 +44,7 @@ type Cluster struct {
 // Options adjust a plan.
 type Options struct {
 	Environ []string // has the passwords, in the form of os.Environ
-	// SetPasswords also sets the passwords of existing users. A cluster does not reveal enough to tell
-	// whether they have changed.
+	// SetPasswords sets the passwords of existing users without a test login, also that of the nodes' own user.
 	SetPasswords bool
 	// Lenient makes a note of what the cluster cannot follow, instead of an error. A broker must start even if
 	// an operator has added partitions since its file was written.
@@ -65,6 +64,8 @@ type Step struct {
 	Kind   string `json:"kind"`   // such as topic
 	Name   string `json:"name"`
 	Detail string `json:"detail,omitempty"`
+	// Unverified means that the step sets a secret which the cluster may already have.
+	Unverified bool `json:"unverified,omitempty"`
 
 	place   setup.Place
 	run     func(context.Context, *connection) error
@@ -102,9 +103,12 @@ type planner struct {
 	known     prefetched
 	file      *setup.File
 	subjects  map[string][]*version // the file's schemas that have been planned, in order
+	deletions map[slot]bool         // the versions that the plan deletes softly
+	leftOut   map[slot]bool         // the entries with an ID that a lenient plan has refused
+	passwords map[string]*verdict   // by user; empty with SetPasswords
 
 	declaredTopics map[string]*setup.Topic
-	declaredACLs   aclSet
+	declaredACLs   map[string]aclSet            // by principal
 	deadLettersOf  map[string]*setup.Queue      // a queue of the file, by its dead-letter topic
 	createdBy      map[string]queue.Spec        // the queue whose step creates a topic, by that topic
 	topicChanges   map[string]map[string]string // the configs that each existing, declared topic gets; "" removes one
@@ -118,7 +122,7 @@ func (c Cluster) Plan(ctx context.Context, f *setup.File, o Options) (*Plan, err
 	p := &planner{
 		Cluster: c, Options: o, plan: Plan{Steps: []Step{}, Notes: []string{}, connection: first},
 		file: f, connection: first, subjects: map[string][]*version{}, createdBy: map[string]queue.Spec{}, opened: map[string]bool{},
-		topicChanges: map[string]map[string]string{}, modes: map[string]string{},
+		topicChanges: map[string]map[string]string{}, modes: map[string]string{}, deletions: map[slot]bool{}, leftOut: map[slot]bool{},
 	}
 	p.index()
 	if p.Registry == nil && len(f.Registry) > 0 {
@@ -128,7 +132,11 @@ func (c Cluster) Plan(ctx context.Context, f *setup.File, o Options) (*Plan, err
 	if err != nil {
 		return nil, err
 	}
+	for _, s := range imports.deletions() {
+		p.deletions[slot{s.Subject, int(s.Version)}] = true
+	}
 	p.prefetch(ctx)
+	p.passwords = p.testPasswords(ctx)
 	// Imports precede the registry's configs, which could rewrite or redirect them, and other schemas
 	// precede its modes, except one that ends READONLY. Brokers' defaults precede the topics that they shape.
 	// Records follow their schemas, and the queues that start at a topic's end. Quotas and ACLs come last,
@@ -146,7 +154,7 @@ func (c Cluster) Plan(ctx context.Context, f *setup.File, o Options) (*Plan, err
 	work = planEach(ctx, p, work, imports.history, inRegistry(p, p.schema, newIDTurn))
 	work = planEach(ctx, p, work, late, inRegistry(p, p.registryConfig, scopeTurn))
 	work = planEach(ctx, p, work, imports.others, inRegistry(p, p.schema, newIDTurn))
-	work = planEach(ctx, p, work, f.Schemas, p.noteOutdated)
+	work = planEach(ctx, p, work, f.Schemas, p.lastEntries())
 	work = planEach(ctx, p, work, f.Registry, inRegistry(p, p.registryMode, scopeTurn))
 	work = planEach(ctx, p, work, f.Brokers, p.broker)
 	work = planEach(ctx, p, work, f.Groups, overlapping(p, p.resource(groupKind), resourceTurn))
@@ -160,8 +168,9 @@ func (c Cluster) Plan(ctx context.Context, f *setup.File, o Options) (*Plan, err
 	work = planEach(ctx, p, work, f.Users, overlapping(p, p.user, userTurn))
 	work = planEach(ctx, p, work, f.Quotas, overlapping(p, p.quota, quotaTurn))
 	work = planEach(ctx, p, work, f.ACLs, overlapping(p, p.acl, aclTurn()))
-	work = planEach(ctx, p, work, f.ACLs, overlapping(p, p.surplusACLs(false), aclTurn()))
-	work = planEach(ctx, p, work, f.ACLs, p.surplusACLs(true))
+	principals := principalsOf(f)
+	work = planEach(ctx, p, work, principals, overlapping(p, p.surplusACLs(false), principalTurn))
+	work = planEach(ctx, p, work, principals, p.surplusACLs(true))
 	for _, plan := range work {
 		if err := plan(); err != nil {
 			return nil, err
@@ -171,7 +180,7 @@ func (c Cluster) Plan(ctx context.Context, f *setup.File, o Options) (*Plan, err
 }
 
 func (p *planner) index() {
-	p.declaredTopics, p.declaredACLs, p.deadLettersOf = map[string]*setup.Topic{}, aclSet{}, map[string]*setup.Queue{}
+	p.declaredTopics, p.declaredACLs, p.deadLettersOf = map[string]*setup.Topic{}, map[string]aclSet{}, map[string]*setup.Queue{}
 	for i, q := range p.file.Queues {
 		if spec := q.Spec(); spec.OwnDeadLetterTopic() != "" {
 			p.deadLettersOf[spec.OwnDeadLetterTopic()] = &p.file.Queues[i]
@@ -181,7 +190,11 @@ func (p *planner) index() {
 		p.declaredTopics[t.Name] = &p.file.Topics[i]
 	}
 	for _, a := range p.file.ACLs {
-		p.declaredACLs.with(a.Bindings)
+		principal := a.Bindings[0].Principal
+		if p.declaredACLs[principal] == nil {
+			p.declaredACLs[principal] = aclSet{}
+		}
+		p.declaredACLs[principal].with(a.Bindings)
 	}
 }
 

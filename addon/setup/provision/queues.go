@@ -15,7 +15,7 @@ import (
 
 // ownTopic returns the topic that a queue without a shared one makes.
 func ownTopic(q setup.Queue) setup.Topic {
-	return setup.Topic{Place: q.Place, Name: q.Name, Layout: q.Layout, Seeds: q.Seeds, Configs: q.TopicConfigs}
+	return setup.Topic{Place: q.Place, Name: q.Name, Layout: q.Layout, Seeds: q.Seeds, Configs: q.TopicConfigs, Unset: q.TopicUnset}
 }
 
 func (p *planner) queue(ctx context.Context, q setup.Queue) error {
@@ -68,7 +68,7 @@ func (p *planner) updateQueue(ctx context.Context, q setup.Queue, spec queue.Spe
 	if len(change.Configs) > 0 {
 		shown := maps.Clone(change.Configs)
 		for key, value := range shown {
-			shown[key] = cmp.Or(value, "(unset)")
+			shown[key] = cmp.Or(value, unset)
 		}
 		p.add(q.Place, Step{Action: "update", Kind: "queue", Name: q.Name, Detail: pairs(shown)},
 			func(ctx context.Context, c *connection) error { return c.queues.Update(ctx, q.Name, change.Configs) })

@@ -20,21 +20,23 @@ var ErrNoRegistry = errors.New("schemas need a schema registry")
 
 // A version is a schema that the file declares or refers to.
 type version struct {
-	place   setup.Place // of its entry, if it has one
-	number  int         // by which the file's references name it
-	deleted bool
-	skipped bool  // the plan leaves it out
-	fixedID int32 // that the file gives it and the plan keeps, or 0
-	source  schema.Source
-	parsed  schema.Schema // nil if the file only refers to it
+	entry    setup.Schema // zero if the file only refers to it
+	imported []*version   // those of its references
+	number   int          // by which the file's references name it
+	deleted  bool
+	skipped  bool  // the plan leaves it out
+	fixedID  int32 // that the file gives it and the plan keeps, or 0
+	source   schema.Source
+	parsed   schema.Schema // nil if the file only refers to it
 	// registered has a Version of 0 until the plan has found the schema or its step has registered it.
-	registered schemas.Version
-	level      string // that the file has given the subject so far, or ""
+	registered     schemas.Version
+	level          string // that the file has given the subject so far, or ""
+	effectiveLevel string // that the subject has when the version is registered
 }
 
 // parse returns the version of an entry, and those of its references.
 func (p *planner) parse(ctx context.Context, s setup.Schema) (v *version, imported []*version, err error) {
-	v = &version{place: s.Place, number: cmp.Or(int(s.Version), 1), deleted: s.Deleted, level: s.Compatibility}
+	v = &version{entry: s, number: cmp.Or(int(s.Version), 1), deleted: s.Deleted, level: s.Compatibility}
 	if above := p.subjects[s.Subject]; s.Version == 0 && len(above) > 0 {
 		v.number = above[len(above)-1].number + 1
 	}
@@ -43,7 +45,11 @@ func (p *planner) parse(ctx context.Context, s setup.Schema) (v *version, import
 	if err != nil {
 		return nil, nil, err
 	}
+	v.imported = imported
 	v.parsed, err = format.Parse(v.source)
+	if errors.As(err, new(*schema.MissingError)) {
+		err = fmt.Errorf("%w; put its file beside this schema's, or name its subject under references", err)
+	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("%s is not a valid %s schema: %w", cmp.Or(s.File, "this"), s.Loaded.Type, err)
 	}
@@ -54,18 +60,19 @@ func (p *planner) parse(ctx context.Context, s setup.Schema) (v *version, import
 func (p *planner) schema(ctx context.Context, s setup.Schema) error {
 	v, imported, err := p.parse(ctx, s)
 	if err != nil {
-		return err
+		return p.refuseBreak(s, err)
 	}
 	current, err := p.compatibility(ctx, s, v)
 	if err != nil {
 		return err
 	}
+	v.effectiveLevel = cmp.Or(v.level, current)
 	askable := !slices.ContainsFunc(imported, func(i *version) bool { return i.registered.Version == 0 })
 	if askable {
 		v.registered, err = p.lookUp(ctx, s.Subject, p.definitionOf(s, imported), v.parsed)
 	}
 	if err == nil && v.registered.Version == 0 {
-		err = p.register(ctx, s, v, imported, cmp.Or(v.level, current))
+		err = p.register(ctx, s, v, imported)
 	}
 	if err == nil && !v.skipped {
 		p.subjects[s.Subject] = append(p.subjects[s.Subject], v)
@@ -110,7 +117,7 @@ func (p *planner) lookUp(ctx context.Context, subject string, d schemas.Definiti
 }
 
 // register plans a schema that the subject lacks.
-func (p *planner) register(ctx context.Context, s setup.Schema, v *version, imported []*version, level string) error {
+func (p *planner) register(ctx context.Context, s setup.Schema, v *version, imported []*version) error {
 	stored, err := p.Registry.Versions(ctx, s.Subject)
 	if err != nil && !schemas.IsNotFound(err) {
 		return err
@@ -129,19 +136,22 @@ func (p *planner) register(ctx context.Context, s setup.Schema, v *version, impo
 	previous := p.latest(s.Subject)
 	register := func(ctx context.Context, _ *connection) (err error) {
 		v.registered, err = p.Registry.Register(ctx, s.Subject, p.definitionOf(s, imported), false)
-		if err == nil && isHistory && previous != nil && v.registered.Version < previous.registered.Version { // a return to an earlier schema
+		if err == nil && previous != nil && v.registered.Version < previous.registered.Version { // a return to an earlier schema
 			v.registered, err = p.Registry.RegisterAsLatest(ctx, s.Subject, p.definitionOf(s, imported))
 		}
 		return err
 	}
-	conflict := p.checkEvolution(ctx, s.Subject, v, stored, level)
+	conflict := p.checkEvolution(ctx, s.Subject, v, stored, v.effectiveLevel, true)
 	if conflict == nil {
 		p.add(s.Place, step, register)
 		return nil
 	}
-	// The registry's own versions have consumers here, whom an unchecked schema could break.
-	if !isHistory || !p.declaresAll(s.Subject, stored) {
+	if !isHistory {
 		return conflict
+	}
+	if len(stored) > 0 { // those versions have consumers here, whom an unchecked schema could break
+		v.skipped = true
+		return p.refuseBreak(s, conflict)
 	}
 	step.Detail = fmt.Sprintf("version %d, under the compatibility NONE", s.Version)
 	p.add(s.Place, step, func(ctx context.Context, _ *connection) error {
@@ -196,6 +206,9 @@ func (p *planner) resolveImports(ctx context.Context, s setup.Schema, source *sc
 // referent finds the schema of a reference among the entries above or, if the subject has none, in the
 // registry.
 func (p *planner) referent(ctx context.Context, r setup.Reference) (*version, error) {
+	if p.leftOut[slot{r.Subject, int(r.Version)}] {
+		return nil, brokenError{fmt.Errorf("the reference %s names a version that is left out", r.Name)}
+	}
 	if declared := p.subjects[r.Subject]; len(declared) > 0 {
 		number := cmp.Or(int(r.Version), declared[len(declared)-1].number)
 		i := slices.IndexFunc(declared, func(v *version) bool { return v.number == number })
@@ -215,19 +228,6 @@ func (p *planner) referent(ctx context.Context, r setup.Reference) (*version, er
 		return nil, fmt.Errorf("the reference %s must be registered, or declared above: %w", r.Name, err)
 	}
 	return v, nil
-}
-
-// noteOutdated warns if a subject's last entry is registered, but not as its latest version.
-func (p *planner) noteOutdated(ctx context.Context, s setup.Schema) error {
-	v := p.latest(s.Subject)
-	if v == nil || v.place != s.Place || v.registered.Version == 0 {
-		return nil
-	}
-	latest, err := p.latestOf(ctx, s.Subject)
-	if err == nil && latest.Version > v.registered.Version && latest.Text != v.registered.Text {
-		p.note(s.Place, "this schema is version %d of subject %s, and version %d stays the latest", v.registered.Version, s.Subject, latest.Version)
-	}
-	return err
 }
 
 // latest returns the last schema that the file has declared for a subject and not as deleted, or nil.
@@ -261,9 +261,24 @@ func (p *planner) compatibility(ctx context.Context, s setup.Schema, v *version)
 	return level, err
 }
 
+// A brokenError says why a subject cannot take a schema.
+type brokenError struct{ error }
+
+// refuseBreak returns any other error than a brokenError as it is. A lenient plan leaves the entry out.
+func (p *planner) refuseBreak(s setup.Schema, err error) error {
+	if !errors.As(err, new(brokenError)) {
+		return err
+	}
+	if s.ID != 0 {
+		p.leftOut[slot{s.Subject, int(s.Version)}] = true
+	}
+	return p.refuse(s.Place, "%v; correct the schema, or give the subject `compatibility: NONE` to accept the change", err)
+}
+
 // checkEvolution predicts the registry's verdict. The registry cannot be asked, because the level, the
-// imports and the previous version may exist only in the plan.
-func (p *planner) checkEvolution(ctx context.Context, subject string, v *version, stored []schemas.Version, level string) error {
+// imports and the previous version may exist only in the plan. lenient stands for that compatibilityPolicy, and
+// suits a schema that the registry itself will check.
+func (p *planner) checkEvolution(ctx context.Context, subject string, v *version, stored []schemas.Version, level string, lenient bool) error {
 	if level == "NONE" {
 		return nil
 	}
@@ -286,25 +301,25 @@ func (p *planner) checkEvolution(ctx context.Context, subject string, v *version
 		earlier = earlier[max(0, len(earlier)-1):]
 	}
 	for _, old := range earlier {
-		if reason := conflict(v.parsed, old, level); reason != "" {
-			return fmt.Errorf("the schema breaks the compatibility %s of subject %s: %s", level, subject, reason)
+		if reason := conflict(v.parsed, old, level, lenient); reason != "" {
+			return brokenError{fmt.Errorf("the schema breaks the compatibility %s of subject %s: %s", level, subject, reason)}
 		}
 	}
 	return nil
 }
 
-// conflict returns the first reason for an incompatibility, or "". It is lenient, since the registry's
-// policy may be, and leaves a comparison that fails to the registry.
-func conflict(next, old schema.Schema, level string) string {
+// conflict returns the first reason for an incompatibility, or "". It leaves a comparison that fails to the
+// registry.
+func conflict(next, old schema.Schema, level string, lenient bool) string {
 	if next.Type() != old.Type() {
 		return fmt.Sprintf("an earlier version is %s", old.Type())
 	}
 	var backward, forward []schema.Difference
 	if !strings.HasPrefix(level, "FORWARD") {
-		backward, _ = next.Reads(old, schema.Rules{Lenient: true})
+		backward, _ = next.Reads(old, schema.Rules{Lenient: lenient})
 	}
 	if !strings.HasPrefix(level, "BACKWARD") {
-		forward, _ = old.Reads(next, schema.Rules{Lenient: true, ReaderIsOld: true})
+		forward, _ = old.Reads(next, schema.Rules{Lenient: lenient, ReaderIsOld: true})
 	}
 	if differences := slices.Concat(backward, forward); len(differences) > 0 {
 		return differences[0].Description

@@ -18,38 +18,36 @@ import (
 
 var allMechanisms = setup.List{"SCRAM-SHA-256", "SCRAM-SHA-512"}
 
+func mechanismsOf(u setup.User) setup.List {
+	if len(u.Mechanisms) == 0 {
+		return allMechanisms
+	}
+	return u.Mechanisms
+}
+
 func (p *planner) user(ctx context.Context, u setup.User) error {
 	existing, err := p.credentialsOf(ctx, u.Name)
 	if err != nil {
 		return err
 	}
-	wanted := u.Mechanisms
-	if len(wanted) == 0 {
-		wanted = allMechanisms
-	}
-	var pending []access.Credential
-	var names []string
-	for _, name := range wanted {
+	var wanted []access.Credential
+	complete := true // the cluster has each of them, with some password
+	for _, name := range mechanismsOf(u) {
 		credential := access.Credential{User: u.Name, Iterations: scram.MinIterations}
 		credential.Mechanism, _ = access.Mechanism(name) // the file allows no other
-		i := slices.IndexFunc(existing, func(c access.Credential) bool { return c.Mechanism == credential.Mechanism })
-		if i >= 0 {
+		if i := slices.IndexFunc(existing, func(c access.Credential) bool { return c.Mechanism == credential.Mechanism }); i >= 0 {
 			credential = existing[i]
 		}
-		if i >= 0 && !p.SetPasswords && u.Iterations != 0 && u.Iterations != credential.Iterations {
-			return fmt.Errorf("user %s keeps its %d iterations, unless --set-passwords sets its password again", u.Name, credential.Iterations)
-		}
 		credential.Iterations = cmp.Or(u.Iterations, credential.Iterations)
-		if i < 0 || p.SetPasswords {
-			pending, names = append(pending, credential), append(names, name)
-		}
+		wanted = append(wanted, credential)
+		complete = complete && slices.Contains(existing, credential)
 	}
-	if len(pending) > 0 {
-		if err := p.setPassword(ctx, u, pending, names, len(existing) > 0); err != nil {
-			return err
-		}
+	if err := p.password(ctx, u, wanted, len(existing) > 0, complete); err != nil {
+		return err
 	}
-	return p.otherMechanisms(ctx, u, slices.DeleteFunc(slices.Clone(existing), func(c access.Credential) bool { return slices.Contains(wanted, c.Mechanism.String()) }))
+	return p.otherMechanisms(ctx, u, slices.DeleteFunc(slices.Clone(existing), func(c access.Credential) bool {
+		return slices.Contains(mechanismsOf(u), c.Mechanism.String())
+	}))
 }
 
 // otherMechanisms plans that a user can no longer log in by the mechanisms that its entry leaves out. That
@@ -66,37 +64,67 @@ func (p *planner) otherMechanisms(ctx context.Context, u setup.User, others []ac
 	return nil
 }
 
-func (p *planner) setPassword(ctx context.Context, u setup.User, pending []access.Credential, mechanisms []string, exists bool) error {
-	password, err := u.Password(p.Environ)
+// password sets all of a user's credentials or none, so that no old password is left.
+func (p *planner) password(ctx context.Context, u setup.User, wanted []access.Credential, exists, complete bool) error {
+	password, unreadable := u.Password(p.Environ)
+	tested := cmp.Or(p.passwords[u.Name], new(verdict))
+	switch {
+	case unreadable != nil && complete && !p.SetPasswords: // a pipeline or an export may lack the secrets
+		p.note(u.Place, "user %s keeps its password, because %v", u.Name, unreadable)
+		return nil
+	case unreadable != nil:
+		return unreadable
+	case complete && tested.matches:
+		return nil
+	}
 	step := Step{Action: "create", Kind: "user", Name: u.Name}
 	if exists {
-		step.Action, step.Detail = "update", "the password for "+strings.Join(mechanisms, " and ")
-		if warning := access.NodeLoginWarning(ctx, p.Kafka, u.Name); warning != "" {
+		step.Action, step.Detail = "update", "the password for "+strings.Join(mechanismsOf(u), " and ")
+		step.Unverified = complete && tested.err != nil
+		switch warning := access.NodeLoginWarning(ctx, p.Kafka, u.Name); {
+		case warning == "":
+		case p.SetPasswords || tested.matches:
 			p.note(u.Place, "%s", warning)
+		case step.Unverified:
+			p.note(u.Place, "user %s keeps its password, which no login could test, because the brokers log in to each other as that user", u.Name)
+			return nil
+		default:
+			return p.refuse(u.Place, "user %s keeps its password, unless you add --set-passwords: %s", u.Name, warning)
 		}
 	}
+	if step.Unverified {
+		step.Detail += fmt.Sprintf(", which no login could test (%v)", tested.err)
+	}
 	p.add(u.Place, step, func(ctx context.Context, c *connection) error {
-		return access.SetPassword(ctx, c.kafka, pending, password)
+		return access.SetPassword(ctx, c.kafka, wanted, password)
 	})
-	return err
+	return nil
 }
 
 func (p *planner) quota(ctx context.Context, q setup.Quota) error {
 	wanted := q.Entry()
 	existing, err := p.quotasOf(ctx, wanted.Entity)
+	var removed []string
 	for _, entry := range existing {
+		removed = slices.DeleteFunc(q.Unset(), func(key string) bool { return entry.Quotas[key] == 0 })
 		maps.DeleteFunc(wanted.Quotas, func(key string, limit float64) bool { return entry.Quotas[key] == limit })
 	}
-	if err != nil || len(wanted.Quotas) == 0 {
+	if err != nil || len(wanted.Quotas)+len(removed) == 0 {
 		return err
 	}
 	limits := map[string]string{}
+	for _, key := range removed {
+		limits[key] = unset
+	}
 	for key, limit := range wanted.Quotas {
 		limits[key] = strconv.FormatFloat(limit, 'f', -1, 64)
 	}
 	p.add(q.Place, Step{Action: "update", Kind: "quota", Name: wanted.Entity.String(), Detail: pairs(limits)},
 		func(ctx context.Context, c *connection) error {
-			return access.AlterQuotas(ctx, c.kafka, wanted.Entity, wanted.Quotas, nil)
+			return access.AlterQuotas(ctx, c.kafka, wanted.Entity, wanted.Quotas, removed)
 		})
+	if len(wanted.Quotas) == 0 {
+		return nil
+	}
 	return access.ValidateQuotas(ctx, p.Kafka, wanted.Entity, wanted.Quotas)
 }

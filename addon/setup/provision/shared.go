@@ -25,7 +25,7 @@ const retentionKey = "retention.ms"
 func (p *planner) checkDeleteOnAck(t setup.Topic, current map[string]string) error {
 	_, stated := t.Configs[queuewire.DeleteOnAck]
 	turnsOff := func(q setup.Queue) bool { return q.Topic == t.Name && q.DeleteOnAck != nil && !*q.DeleteOnAck }
-	if stated || !client.SameValue("true", current[queuewire.DeleteOnAck]) || slices.ContainsFunc(p.file.Queues, turnsOff) {
+	if stated || slices.Contains(t.Unset, queuewire.DeleteOnAck) || !client.SameValue("true", current[queuewire.DeleteOnAck]) || slices.ContainsFunc(p.file.Queues, turnsOff) {
 		return nil
 	}
 	return p.refuse(t.Place, "topic %s deletes each record that its queues have finished, whatever its retention; "+
@@ -122,7 +122,7 @@ func (p *planner) withDeadLetterConfigs(ctx context.Context, t setup.Topic) (set
 		return t.Configs, nil
 	}
 	accepts, stated := t.Configs[queue.AcceptsDeadLetters]
-	if stated && accepts != "true" || cmp.Or(t.Configs[queuewire.Owner], q.Name) != q.Name {
+	if stated && accepts != "true" || slices.Contains(t.Unset, queue.AcceptsDeadLetters) || cmp.Or(t.Configs[queuewire.Owner], q.Name) != q.Name {
 		return nil, fmt.Errorf("topic %s would not take the dead letters of queue %s; remove %s and %s from its configs",
 			t.Name, q.Name, queue.AcceptsDeadLetters, queuewire.Owner)
 	}
@@ -136,6 +136,7 @@ func (p *planner) withDeadLetterConfigs(ctx context.Context, t setup.Topic) (set
 	maps.Copy(source, cmp.Or(p.declaredTopics[name], new(ownTopic(*q))).Configs)
 	configs := queue.DeadLetterTopicConfigs(source)
 	maps.Copy(configs, t.Configs)
+	maps.DeleteFunc(configs, func(key, _ string) bool { return slices.Contains(t.Unset, key) })
 	return configs, nil
 }
 

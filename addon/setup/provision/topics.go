@@ -65,7 +65,7 @@ func (p *planner) topic(ctx context.Context, t setup.Topic) error {
 			return err
 		}
 		// A client has had it created since the plan, or another run has.
-		again, err := p.Cluster.Plan(ctx, &setup.File{Topics: []setup.Topic{{Place: t.Place, Name: t.Name, Layout: t.Layout, Configs: t.Configs}}}, p.Options)
+		again, err := p.Cluster.Plan(ctx, &setup.File{Topics: []setup.Topic{{Place: t.Place, Name: t.Name, Layout: t.Layout, Configs: t.Configs, Unset: t.Unset}}}, p.Options)
 		if err != nil {
 			return err
 		}
@@ -131,6 +131,9 @@ func (p *planner) existingTopic(ctx context.Context, t setup.Topic, existing *km
 	}
 	p.topicChanges[t.Name] = map[string]string{}
 	maps.Copy(p.topicChanges[t.Name], t.Configs)
+	for _, key := range t.Unset {
+		p.topicChanges[t.Name][key] = ""
+	}
 	if err := p.disown(ctx, t, configs[queuewire.Owner]); err != nil {
 		return err
 	}
@@ -148,7 +151,7 @@ func (p *planner) updateTopic(ctx context.Context, t setup.Topic, existing *kmsg
 	if err != nil {
 		return err
 	}
-	return p.resource(topicKind)(ctx, setup.Resource{Place: t.Place, Name: t.Name, Configs: configs})
+	return p.resource(topicKind)(ctx, setup.Resource{Place: t.Place, Name: t.Name, Configs: configs, Unset: t.Unset})
 }
 
 func (p *planner) partitions(ctx context.Context, t setup.Topic, have int) error {

@@ -59,6 +59,8 @@ func userTurn(u setup.User) turn { return turn{changes: u.Name} }
 
 func quotaTurn(q setup.Quota) turn { return turn{changes: q.Entry().Entity.String()} }
 
+func principalTurn(n namedPrincipal) turn { return turn{changes: n.principal} }
+
 // An entry for the cluster can give or take the right to create the next ones, so it overlaps none.
 func aclTurn() func(setup.ACL) turn {
 	const cluster = "cluster"

@@ -4,6 +4,7 @@ package tests
 // their effect. So the model is one file with the keys of both. Where that is impossible, B must be refused.
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -19,8 +20,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"github.com/twmb/franz-go/pkg/sasl"
-	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"sluice/addon/mirror/mirrors"
 	"sluice/addon/registry/schemas"
@@ -28,7 +27,7 @@ import (
 	"sluice/addon/setup/provision"
 )
 
-var editSeeds = flag.Int("edit-seeds", 4, "pairs of files for each kind of entry; queues and ACLs get ten times as many")
+var editSeeds = flag.Int("edit-seeds", 4, "pairs of files for each kind of entry; some get more")
 
 // An entry has a YAML fragment for each of its settings. Those of configs begin with "configs.".
 type entry map[string]string
@@ -39,6 +38,9 @@ type entryKind struct {
 	// merge corrects the model where one key implies another. It may be nil.
 	merge   func(a, b, merged entry)
 	refusal string // a pattern for the errors that are right
+	warning string // one in the plan of B that says why the cluster differs from the model, or ""
+	// write stores a record under A, and returns the check that it still reads the same. It may be nil.
+	write   func(w *provisioned) (check func())
 	observe func(w *provisioned) string
 }
 
@@ -76,20 +78,22 @@ var entryKinds = map[string]entryKind{
 		file: "topics: [{name: t, %s}]",
 		settings: map[string][]string{
 			"partitions": {"", "partitions: 2", "partitions: 3"},
-			"size":       {"", "configs.max.message.bytes: 1000", "configs.max.message.bytes: 01000000"},
-			"policy":     {"", "configs.cleanup.policy: compact", "configs.cleanup.policy: delete"},
+			"size":       {"", "configs.max.message.bytes: 1000", "configs.max.message.bytes: 01000000", "configs.max.message.bytes: null"},
+			"schema":     {"", attached("a", "b"), attached("a", "b"), attached("b", "a"), attached("a", "b", "c")},
+			"policy":     {"", "configs.cleanup.policy: compact", "configs.cleanup.policy: delete", "configs.cleanup.policy: ~"},
 		},
-		refusal: "cannot shrink",
+		refusal: "cannot shrink|would change what the topic's records say",
+		write:   (*provisioned).writeWithAttached,
 		observe: (*provisioned).observeWrites,
 	},
 	"brokers": {
 		file:     "topics: [{name: t}]\nbrokers: [{name: default, %s}]",
-		settings: map[string][]string{"size": {"", "configs.message.max.bytes: 1000", "configs.message.max.bytes: 1MB"}},
+		settings: map[string][]string{"size": {"", "configs.message.max.bytes: 1000", "configs.message.max.bytes: 1MB", "configs.message.max.bytes: null"}},
 		observe:  (*provisioned).observeWrites,
 	},
 	"groups": {
 		file:     "topics: [{name: t, values: [old]}]\ngroups: [{name: g, %s}]",
-		settings: map[string][]string{"start": {"", "configs.share.auto.offset.reset: earliest", "configs.share.auto.offset.reset: latest"}},
+		settings: map[string][]string{"start": {"", "configs.share.auto.offset.reset: earliest", "configs.share.auto.offset.reset: latest", "configs.share.auto.offset.reset: null"}},
 		observe: func(w *provisioned) string {
 			worker := w.Worker("g", "t")
 			return fmt.Sprint(len(w.Poll(worker)) + len(w.Poll(worker)))
@@ -105,36 +109,31 @@ var entryKinds = map[string]entryKind{
 		},
 	},
 	"users": {
-		file: "users: [{name: bob, password-env: PASSWORD_BOB, %s}]",
+		file: "users: [{name: bob, %s}]",
 		settings: map[string][]string{
+			"password":   {"password-env: PASSWORD_BOB", "password-env: PASSWORD_ALICE"},
 			"mechanisms": {"mechanisms: SCRAM-SHA-256", "mechanisms: SCRAM-SHA-512", "mechanisms: [SCRAM-SHA-256, SCRAM-SHA-512]"},
 			"iterations": {"", "", "iterations: 4096", "iterations: 4097"},
 		},
-		refusal: "--set-passwords",
-		observe: func(w *provisioned) string {
-			logsIn := func(m sasl.Mechanism) bool { return w.BareClient(kgo.SASL(m)).Ping(w.Context()) == nil }
-			bob := scram.Auth{User: "bob", Pass: "b"}
-			return fmt.Sprint(logsIn(bob.AsSha256Mechanism()), logsIn(bob.AsSha512Mechanism()))
-		},
+		observe: func(w *provisioned) string { return w.logins("bob", "a") + w.logins("bob", "b") },
 	},
 	"acls": {
-		file: "topics: [{name: t}]\nusers: [{name: bob, password-env: PASSWORD_BOB}]\nacls: [{user: bob, topics: t, %s}]",
+		file: "topics: [{name: pay, values: [v]}, {name: payroll, values: [v]}, {name: other, values: [v]}]\n" +
+			"users: [{name: bob, password-env: PASSWORD_BOB}]\nacls: [{%s}]",
 		settings: map[string][]string{
-			"permission": {"allow: write", "allow: describe", "allow: [write, describe_configs]", "allow: all", "deny: write", "deny: all"},
+			"user":       {"user: bob", "user: bob", "user: bob", "user: ann"},
+			"topics":     {"topics: pay", "topics: pay", "topics: pay, prefixed: true", "topics: [pay, other]", "topics: payroll", "topics: '*'"},
+			"permission": {"allow: write", "allow: describe", "allow: consume", "allow: [write, describe_configs]", "allow: all", "deny: write", "deny: all"},
 			"hosts":      {"hosts: []", "hosts: []", "hosts: 192.0.2.1"},
 		},
 		refusal: "--replace-acls",
-		observe: func(w *provisioned) string {
-			bob := w.BareClient(kgo.SASL(scram.Auth{User: "bob", Pass: "b"}.AsSha256Mechanism()), kgo.DisableIdempotentWrite())
-			topics, err := kadm.NewClient(bob).ListTopics(w.Context())
-			w.Must(err)
-			_, hidden := kadm.NewClient(bob).DescribeTopicConfigs(w.Context(), "t")
-			return fmt.Sprint(bob.ProduceSync(w.Context(), &kgo.Record{Topic: "t"}).FirstErr() == nil, topics.Has("t"), hidden == nil)
-		},
+		// A DENY of A that takes away only a part of what B allows stays, as any entry that B leaves out does.
+		warning: "also has DENY",
+		observe: (*provisioned).observeRights,
 	},
 	"quotas": {
 		file:     "topics: [{name: t}]\nquotas: [{client-id: app, %s}]",
-		settings: map[string][]string{"rate": {"producer_byte_rate: 1000", "producer_byte_rate: 1GB"}},
+		settings: map[string][]string{"rate": {"producer_byte_rate: 1000", "producer_byte_rate: 1GB", "producer_byte_rate: null"}},
 		observe: func(w *provisioned) string {
 			app, began := w.Client(kgo.ClientID("app"), kgo.ProducerBatchCompression(kgo.NoCompression())), time.Now()
 			for range 2 {
@@ -144,13 +143,19 @@ var entryKinds = map[string]entryKind{
 		},
 	},
 	"schemas": {
-		file: "schemas: [{subject: s, %s}]",
+		file: "topics: [{name: t}]\nschemas: [{subject: t-value, %s}]",
 		settings: map[string][]string{
-			"schema":        {`schema: '"int"'`, `schema: '"long"'`},
+			"schema": {
+				`schema: '"int"'`, `schema: '"long"'`, `schema: '"string"'`,
+				`schema: '"int"'}, {subject: t-value, schema: '"long"'`, `schema: '"long"'}, {subject: t-value, schema: '"int"'`,
+				`id: 7, schema: '"int"'`, `id: 7, schema: '"int"'}, {subject: t-value, id: 8, schema: '"long"'`,
+				`id: 7, schema: '"int"'}, {subject: t-value, id: 9, schema: '"string"'`,
+			},
 			"compatibility": {"", "compatibility: none", "compatibility: backward"},
 		},
-		refusal: "breaks the compatibility",
-		observe: (*provisioned).observeSubject,
+		refusal: "breaks the compatibility|stays the latest",
+		write:   (*provisioned).writeWithLatest,
+		observe: func(w *provisioned) string { return w.observeSubject("t-value") },
 	},
 	"registry": {
 		file: `schemas: [{subject: s, schema: '"int"'}]` + "\nregistry: [{subject: s, %s}]",
@@ -159,7 +164,7 @@ var entryKinds = map[string]entryKind{
 			"mode":          {"", "mode: readonly", "mode: readwrite"},
 		},
 		refusal: "with mode READWRITE",
-		observe: (*provisioned).observeSubject,
+		observe: func(w *provisioned) string { return w.observeSubject("s") },
 	},
 	"mirrors": { // what the brokers report that they copy, since there is no source
 		file: "mirrors: [{name: m, from: 'localhost:1', %s}]",
@@ -217,9 +222,7 @@ func TestApply_AnEditBehavesLikeANewFile(t *testing.T) {
 			t.Fatalf("the section %s has no entryKind", section[1])
 		}
 		seeds := *editSeeds
-		if section[1] == "queues" || section[1] == "acls" {
-			seeds *= 10
-		}
+		seeds *= cmp.Or(map[string]int{"queues": 10, "acls": 10, "schemas": 10, "topics": 5, "users": 3}[section[1]], 1)
 		for seed := range seeds {
 			t.Run(fmt.Sprint(section[1], "/", seed), func(t *testing.T) {
 				t.Parallel()
@@ -239,8 +242,15 @@ func (k entryKind) check(t *testing.T, r *rand.Rand) {
 	edited.apply(k.text(a))
 	merged := maps.Clone(a)
 	edited.replaceACLs = r.IntN(2) == 0
+	checkRecord := func() {}
+	if k.write != nil {
+		checkRecord = k.write(edited)
+	}
 	if !k.refuses(edited, b) {
-		edited.apply(k.text(b))
+		if said := edited.apply(k.text(b)); k.warning != "" && strings.Contains(said, k.warning) {
+			edited.replaceACLs = true // as the warning advises
+			edited.apply(k.text(b))
+		}
 		again, err := edited.plan(k.text(b))
 		edited.Must(err)
 		edited.Equal(again.Steps, "[]")
@@ -250,10 +260,14 @@ func (k entryKind) check(t *testing.T, r *rand.Rand) {
 		}
 	}
 	edited.Converge()
+	checkRecord()
 	got := k.observe(edited)
 	edited.Stop()
 
 	fresh := startProvisioned(t, 1, "")
+	if k.write != nil && k.refuses(fresh, merged) { // the order of B's versions may suit only a subject that has them
+		return
+	}
 	fresh.apply(k.text(merged))
 	fresh.Converge()
 	t.Logf("the model:\n%s\nbehaves so:\n%s", k.text(merged), got)
@@ -278,10 +292,10 @@ func (w *provisioned) observeWrites() string {
 	return fmt.Sprint(len(topics["t"].Partitions), large == nil, keyless == nil)
 }
 
-func (w *provisioned) observeSubject() string {
-	latest, err := w.registry.Version(w.Context(), "s", schemas.Latest)
+func (w *provisioned) observeSubject(subject string) string {
+	latest, err := w.registry.Version(w.Context(), subject, schemas.Latest)
 	w.Must(err)
-	_, err = w.registry.Register(w.Context(), "s", schemas.Definition{Type: latest.Type, Text: `"boolean"`}, false)
+	_, err = w.registry.Register(w.Context(), subject, schemas.Definition{Type: latest.Type, Text: `"boolean"`}, false)
 	return fmt.Sprint(latest.Text, err == nil)
 }
 

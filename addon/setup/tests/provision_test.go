@@ -53,7 +53,10 @@ func configOf(init string) broker.Config {
 }
 
 func startProvisioned(t *testing.T, nodes int, init string) *provisioned {
-	c := brokertest.Start(t, nodes, configOf(init))
+	return provisionedOn(brokertest.Start(t, nodes, configOf(init)))
+}
+
+func provisionedOn(c *brokertest.Cluster) *provisioned {
 	registry, err := schemas.New(schemas.Options{URL: strings.Replace(c.Nodes[0].SchemaRegistryURL(), "//", "//admin:admin@", 1), HTTP: c.HTTP()})
 	c.Must(err)
 	return &provisioned{Cluster: c, registry: registry}
@@ -88,6 +91,18 @@ func (w *provisioned) apply(file string) string {
 	lines := plan.Notes
 	w.Must(plan.Apply(w.Context(), func(s provision.Step) { lines = append(lines, s.String()) }))
 	return strings.Join(lines, "\n")
+}
+
+// wantNoChange plans an export without the passwords, which it does not have.
+func (w *provisioned) wantNoChange(exported string) {
+	w.Helper()
+	f, err := setup.ReadFrom(strings.NewReader(exported), "f")
+	w.Must(err)
+	w.Converge()
+	plan, err := w.target().Plan(w.Context(), f, provision.Options{})
+	w.Must(err)
+	notes := slices.DeleteFunc(plan.Notes, func(note string) bool { return strings.Contains(note, "keeps its password") })
+	w.equal(fmt.Sprint(plan.Steps, notes), "[] []")
 }
 
 func (w *provisioned) export() string {
@@ -155,7 +170,7 @@ create acl User:*: DENY DELETE on TOPIC prefix dlq. from 0:0:0:0:0:0:0:1`)
 		w.Must(w.BareClient(kgo.SASL(scram.Auth{User: "bob", Pass: "bob-secret"}.AsSha512Mechanism())).Ping(t.Context()))
 
 		exported := w.export()
-		w.equal(w.apply(exported), "")
+		w.wantNoChange(exported)
 		other := startProvisioned(t, 3, "")
 		other.apply(exported)
 		w.equal(other.export(), exported)
@@ -183,7 +198,7 @@ update topic orders: retention.ms=7200000
 update topic events: add 3 partitions
 update queue jobs: sluice.share.retry.backoff.ms=2000
 update topic jobs: add 1 partition
-update user bob: the password for SCRAM-SHA-256`)
+update user bob: the password for SCRAM-SHA-256 and SCRAM-SHA-512`)
 		w.equal(fmt.Sprint(len(w.records("events"))), "5")
 	})
 }
@@ -370,7 +385,8 @@ func TestExport_KeepsTheOrderOfVersions(t *testing.T) {
 		if len(versions) != 4 || !strings.Contains(versions[3].Text, "USD") || price.References[0].Version != 2 {
 			t.Errorf("the copy has %+v and %+v", versions, price)
 		}
-		source.equal(source.apply("schemas: ["+first+"]"), "f:1: this schema is version 1 of subject cur, and version 4 stays the latest")
+		_, err = source.plan("schemas: [" + first + "]")
+		source.Contains(err, "f:1: this schema is version 1 of subject cur, and version 4 stays the latest")
 	})
 }
 

@@ -238,22 +238,24 @@ func TestApply_RefusesToLeaveAnACLThatTheFileLacks(t *testing.T) {
 		}
 		for _, innocent := range []string{
 			"{user: dan, allow: read, topics: a}, {user: dan, allow: write, topics: [a, b]}",
-			"{user: dan, allow: read, topics: a, prefixed: true}, {user: dan, allow: read, groups: a}, {user: ann, allow: read, topics: a}",
-			"{user: dan, allow: all, topics: a}", "{user: eve, allow: read, topics: a}", "{user: eve, deny: all, topics: a}",
+			"{user: dan, allow: [read, write], topics: [a, b], prefixed: true}, {user: dan, allow: read, groups: a}, {user: ann, allow: read, topics: a}",
+			"{user: dan, allow: all, topics: '*'}, {user: dan, allow: read, groups: a}", "{user: eve, allow: read, topics: a}", "{user: eve, deny: all, topics: a}",
+			"{user: carl, allow: read, topics: b}",
 		} {
 			w.Contains(w.apply("acls: ["+innocent+"]"), "create acl")
 		}
 		w.replaceACLs = true
 		const narrowed = "acls: [{user: dan, allow: read, topics: a, hosts: 10.0.0.1}, {user: dan, allow: write, topics: a}]"
 		w.equal(w.apply(narrowed), "create acl User:dan: ALLOW READ on TOPIC a from 10.0.0.1\n"+
-			"delete acl User:dan: ALLOW ALL on TOPIC a, ALLOW READ on TOPIC a, ALLOW READ on TOPIC prefix a, ALLOW WRITE on TOPIC b, ALLOW READ on GROUP a")
+			"delete acl User:dan: ALLOW ALL on TOPIC *, ALLOW READ on TOPIC a, ALLOW READ on TOPIC prefix a, ALLOW WRITE on TOPIC prefix a, "+
+			"ALLOW WRITE on TOPIC b, ALLOW READ on TOPIC prefix b, ALLOW WRITE on TOPIC prefix b, ALLOW READ on GROUP a")
 		w.equal(w.apply(narrowed), "")
 		w.equal(w.apply("acls: [{user: ann, allow: read, topics: a}]"), "")
 	})
 }
 
 // Without the flag, the cluster cannot tell such an edit from a second file for the same user.
-func TestApply_NamesOrDeletesTheACLsOfOtherResources(t *testing.T) {
+func TestApply_RefusesOrDeletesTheACLsOfOtherResources(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := startProvisioned(t, 1, "")
@@ -265,9 +267,10 @@ func TestApply_NamesOrDeletesTheACLsOfOtherResources(t *testing.T) {
 			file := func(keys string) string { return fmt.Sprintf("acls: [{user: %s, allow: alter, %s}]", user, keys) }
 			w.replaceACLs = false
 			w.apply(file(edit.before))
-			w.Contains(w.apply(file("topics: a")), fmt.Sprintf("User:%s also has %s,", user, edit.surplus))
+			_, err := w.plan(file("topics: a"))
+			w.Contains(err, fmt.Sprintf("User:%s keeps %s,", user, edit.surplus))
 			w.replaceACLs = true
-			w.equal(w.apply(file("topics: a")), fmt.Sprintf("delete acl User:%s: %s", user, edit.surplus))
+			w.Contains(w.apply(file("topics: a")), fmt.Sprintf("delete acl User:%s: %s", user, edit.surplus))
 			w.replaceACLs = false
 			w.equal(w.apply(file("topics: a")), "")
 		}

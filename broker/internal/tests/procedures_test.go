@@ -16,6 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/addon/setup"
+	"sluice/addon/setup/provision"
 	"sluice/broker/brokertest"
 	"sluice/broker/config"
 	"sluice/broker/node/datadir"
@@ -112,6 +114,12 @@ func TestProcedure_RotateTheNodesPassword(t *testing.T) {
 		s.Contains(warning("node"), "move the nodes to a second user")
 		s.Contains(s.Get(1, "/api/v1/console/user/change?user=node"), "as user node")
 		s.Contains(fmt.Sprint(access.CheckDeletion(s.Context(), s.Kafka, "node")), "writes would fail without it")
+		file, err := setup.ReadFrom(strings.NewReader("users: [{name: node, password-env: P, mechanisms: SCRAM-SHA-512}]"), "f")
+		s.Must(err)
+		for password, want := range map[string]string{"node-secret": "<nil>", "edited": "user node keeps its password, unless you add --set-passwords"} {
+			_, err := provision.Cluster{Kafka: s.Kafka, Timeout: time.Minute}.Plan(s.Context(), file, provision.Options{Environ: []string{"P=" + password}})
+			s.Contains(fmt.Sprint(err), want)
+		}
 		s.Must(access.SetPassword(s.Context(), s.Kafka, credential("node2"), "node2-secret"))
 		s.setLogins("node", "node", "node2")
 		s.restartEach()

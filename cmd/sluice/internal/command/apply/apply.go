@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -79,23 +80,25 @@ type result struct {
 func NewApplyCommand() *cobra.Command {
 	var flags targetFlags
 	var format output.Format
-	var dryRun bool
+	var dryRun, check bool
 	options := provision.Options{}
 	cmd := &cobra.Command{
-		Use:   "apply FILE",
-		Short: "Create the topics, queues, schemas, users, ACLs, quotas and records of a set-up file",
-		Long: `Create what a set-up file declares and the cluster lacks. FILE is - for the standard input.
+		Use:   "apply PATH...",
+		Short: "Create the topics, queues, schemas, users, ACLs, quotas and records of set-up files",
+		Long: `Make the cluster follow set-up files, which together are one declaration. A PATH is a file, a
+directory with *.yaml and *.yml files at any depth, or - for the standard input.
 
-What exists gets the settings that the file states, and keeps the others. The command writes a topic's
-first records only once, and changes nothing if the file has a mistake or the cluster cannot follow it.
+What exists gets the settings that the files state, and keeps the others. The command never deletes a
+topic, writes a topic's first records only once, and changes nothing if the files have a mistake,
+contradict each other, or state what the cluster cannot follow. It tests each password with a login.
 A warning names the records and jobs that a change deletes or reorders. It works with any Kafka
 cluster, except that queues need Sluice.
-It exits 1 if the file has configs for a broker that is not running.
-"sluice docs setup" prints the file's JSON Schema.`,
-		Example: "  sluice apply setup.yaml --dry-run\n  sluice export --context old | sluice apply - --context new",
-		Args:    exit.Args(cobra.ExactArgs(1)),
+It exits 1 if a file has configs for a broker that is not running.
+"sluice docs setup" prints the JSON Schema of a file.`,
+		Example: "  sluice apply setup.yaml --dry-run\n  sluice apply kafka/ --check\n  sluice export --context old | sluice apply - --context new",
+		Args:    exit.Args(cobra.MinimumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			file, err := read(cmd, args[0])
+			file, err := read(cmd, args)
 			if err != nil {
 				return err
 			}
@@ -105,24 +108,48 @@ It exits 1 if the file has configs for a broker that is not running.
 				if err != nil {
 					return err
 				}
-				return run(cmd, result{plan, !dryRun}, format)
+				if err := run(cmd, result{plan, !dryRun && !check}, format); err != nil || !check {
+					return err
+				}
+				return checkUnchanged(cmd, plan)
 			})
 		},
 	}
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only print the changes")
-	cmd.Flags().BoolVar(&options.SetPasswords, "set-passwords", false, "also set the passwords of users that exist")
-	cmd.Flags().BoolVar(&options.ReplaceACLs, "replace-acls", false, "delete all other ACLs of each user that the file's ACLs name")
+	cmd.Flags().BoolVar(&check, "check", false, "like --dry-run, but exit 1 if there is a change")
+	cmd.Flags().BoolVar(&options.SetPasswords, "set-passwords", false, "set all passwords without testing them, also that of the brokers' own user")
+	cmd.Flags().BoolVar(&options.ReplaceACLs, "replace-acls", false, "delete all other ACLs of each user that the files name")
 	cmd.Flags().BoolVar(&options.NewSchemaIDs, "new-schema-ids", false, "let the registry choose the IDs of schemas, which needs no IMPORT mode")
 	format.AddFlag(cmd)
 	flags.add(cmd)
 	return cmd
 }
 
-func read(cmd *cobra.Command, path string) (*setup.File, error) {
+// checkUnchanged ignores the secrets that cannot be compared, or the check could never pass.
+func checkUnchanged(cmd *cobra.Command, plan *provision.Plan) error {
+	differences := 0
+	for _, s := range plan.Steps {
+		if s.Unverified {
+			output.Warn(cmd.ErrOrStderr(), fmt.Sprintf("the secrets of %s %s are not checked", s.Kind, s.Name))
+		} else {
+			differences++
+		}
+	}
+	if differences > 0 {
+		return fmt.Errorf("the cluster lacks %s", units.Count(differences, "change"))
+	}
+	return nil
+}
+
+func read(cmd *cobra.Command, paths []string) (*setup.File, error) {
+	path := paths[0]
+	if slices.Contains(paths, "-") && len(paths) > 1 {
+		return nil, exit.Usagef("- cannot be combined with other paths")
+	}
 	if path == "-" {
 		return setup.ReadFrom(cmd.InOrStdin(), "stdin")
 	}
-	file, err := setup.Read(path)
+	file, err := setup.Read(paths...)
 	if err != nil && strings.HasSuffix(strings.ToLower(path), ".conf") {
 		return nil, fmt.Errorf("%w\nonly a broker reads an ElasticMQ configuration: sluice serve --sqs HOST:PORT --init %s", err, path)
 	}

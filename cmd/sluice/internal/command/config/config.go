@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/addon/records/topicschema"
 	"sluice/client"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
@@ -250,11 +251,11 @@ func Alter(ctx context.Context, c *connect.Client, kind, name string, changes []
 	for _, change := range changes { // kadm numbers the operations as the protocol does
 		edits = append(edits, client.ConfigChange{Name: change.Name, Op: kmsg.IncrementalAlterConfigOp(change.Op), Value: change.Value})
 	}
-	send := client.AlterConfigs
+	send := topicschema.AlterConfigs
 	if dryRun {
-		send = client.ValidateConfigs
+		send = topicschema.ValidateConfigs
 	}
-	err := send(ctx, c, resource, onWire, edits...)
+	err := send(ctx, c.Client, resource, onWire, edits...)
 	if refusal, ok := errors.AsType[*client.Error](err); ok {
 		return refusedEntity(c, "alter", kind, name, refusal.Err, refusal.Message)
 	}

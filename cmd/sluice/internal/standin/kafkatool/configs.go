@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/addon/records/topicschema"
 	"sluice/client"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/output"
@@ -227,5 +228,5 @@ func alterConfigs(ctx context.Context, c *connect.Client, kind kmsg.ConfigResour
 	for _, name := range removed {
 		changes = append(changes, client.ConfigChange{Name: strings.TrimSpace(name), Op: kmsg.IncrementalAlterConfigOpDelete})
 	}
-	return brokerMessage(client.AlterConfigs(ctx, c, kind, entity, changes...))
+	return brokerMessage(topicschema.AlterConfigs(ctx, c.Client, kind, entity, changes...))
 }
