@@ -13,7 +13,9 @@ const (
 	chart = checkout + "/packaging/helm/sluice"
 	// deploy installs or upgrades the release "sluice". Further flags may follow.
 	deploy = "helm upgrade --install sluice " + chart + " --values testdata/chart.yaml --wait --timeout 8m "
-	cli    = "kubectl exec -i sluice-0 -- sluice "
+	// withSetUp adds set-up files to deploy.
+	withSetUp = "--values testdata/setup.yaml "
+	cli       = "kubectl exec -i sluice-0 -- sluice "
 	// operatorModule has the definitions of PodMonitor and PrometheusRule.
 	operatorModule = "github.com/prometheus-operator/prometheus-operator@v0.85.0"
 
@@ -38,6 +40,7 @@ func TestChart(t *testing.T) {
 	k := startKubernetes(t)
 	k.step(t, "validate", k.testValidate)
 	k.step(t, "install", k.testInstall)
+	k.step(t, "set-up files", k.testSetUp)
 	k.step(t, "start the load", k.startLoad)
 	k.step(t, "rolling update", k.testRollingUpdate)
 	k.step(t, "node drain", k.testNodeDrain)
@@ -73,6 +76,7 @@ func (k kubernetes) testValidate(t *testing.T) {
 		"--set external.type=LoadBalancer,external.host='kafka-{id}.example.com',external.allowInsecure=true,external.annotations.name='k{id}'",
 		"--set tieredStorage.url=s3://bucket/prefix,tieredStorage.secretName=s3,sasl.enabled=true,sasl.secretName=own,storage.className=fast",
 		"--set racks.enabled=true,racks.nodeLabel=kubernetes.io/hostname,controllers=5,replicas=7,podSecurityContext.fsGroup=null",
+		"--values testdata/setup.yaml",
 	} {
 		k.sh(t, "helm lint --strict"+values+flags+"\nhelm template kafka"+values+flags+
 			" | kubectl create --namespace strict --dry-run=server --validate=strict --warnings-as-errors -f -")
@@ -94,8 +98,9 @@ func (k kubernetes) testValidate(t *testing.T) {
 
 func (k kubernetes) testInstall(t *testing.T) {
 	k.addVolumes(t, "data-sluice-0", "data-sluice-1", "data-sluice-2", "data-sluice-3")
-	k.sh(t, "mkdir -m 777 /run/volumes/tier; serial=1; "+certify)
-	k.sh(t, deploy)
+	k.sh(t, "mkdir -m 777 /run/volumes/tier; serial=1; "+certify+"\n"+declare("first", true))
+	k.sh(t, deploy+withSetUp+"--wait=hookOnly") // as without --wait, so that the Job must wait for the pods itself
+	k.awaitReady(t, 3)
 	brokers := k.sh(t, cli+"cluster describe")
 	for id := range 3 {
 		node := k.sh(t, fmt.Sprintf("kubectl get pod sluice-%d -o 'jsonpath={.spec.nodeName}'", id))
@@ -108,6 +113,43 @@ func (k kubernetes) testInstall(t *testing.T) {
 	k.want(t, "for node in 1 2 3; do timeout 20 "+presented+"; done", `(?s)(serial=01.*){3}`)
 	k.want(t, cli+"doctor --bundle - --cpu-seconds 0 | tar -tz | grep -c heap.pprof", `(?m)^3$`)
 	k.want(t, "! kcat -L -m 3 -b 10.88.1.1:30092 -X security.protocol=SSL -X ssl.ca.location=/run/ca.crt", "Failed to acquire metadata")
+}
+
+// declare writes the set-up file of the team "pay", and the passwords.
+func declare(password string, prefixed bool) string {
+	return fmt.Sprintf(`mkdir -p /run/pay; cd /run/pay
+		echo '"string"' > pay.avsc
+		echo '{schemas: [{subject: pay-value, file: pay.avsc}], topics: [{name: pay}, {name: payroll, values: [secret]}],
+			users: [{name: bi, password-file: bi.password}], acls: [{user: bi, allow: consume, topics: pay, prefixed: %t}]}' > setup.yaml
+		kubectl create configmap pay --from-file . --dry-run=client -o yaml | kubectl apply -f -
+		kubectl create secret generic passwords --from-literal bi.password=%s --from-literal WEB_PASSWORD=web --dry-run=client -o yaml | kubectl apply -f -`,
+		prefixed, password)
+}
+
+// testSetUp edits the files that the install has applied. A client outside the cluster judges the result.
+func (k kubernetes) testSetUp(t *testing.T) {
+	const log = "kubectl logs job/sluice-setup"
+	as := func(user, password string) string {
+		return kcat + "-X sasl.username=" + user + " -X sasl.password=" + password + " -m 5 "
+	}
+	const readPayroll = "-C -t payroll -e -q"
+	pods := k.sh(t, "touch /run/shop.password; "+podUIDs)
+	k.await(t, as("bi", "first")+readPayroll, "^secret$")
+	k.want(t, as("web", "web")+"-L", `1 topics:\s+topic "clicks" with 2 partitions`)
+	k.want(t, cli+"schema get pay-value", "string")
+	k.want(t, deploy+withSetUp+"; "+log, "nothing to change")
+	k.want(t, cli+"doctor | grep -c sluice-password-check || true", `(?m)^0$`)
+
+	k.sh(t, declare("second", false))
+	k.want(t, "! "+deploy+withSetUp+"; helm status sluice; "+log, `(?s)STATUS: failed.*pay/setup.yaml:2: User:bi keeps ALLOW READ on TOPIC prefix pay`)
+	k.want(t, as("bi", "first")+readPayroll, "secret") // a refusal changes nothing
+
+	k.want(t, deploy+withSetUp+"--set setup.replaceAcls=true; "+log, "(?s)STATUS: deployed.*update user bi.*delete acl User:bi")
+	k.await(t, "! "+as("bi", "first")+"-L 2>&1", "Authentication failed")
+	k.await(t, as("bi", "second")+"-L", `1 topics:\s+topic "pay" `)
+	k.want(t, "! "+as("bi", "second")+readPayroll, "Topic authorization failed")
+	k.want(t, podUIDs, "^"+pods+"$")
+	k.sh(t, "kubectl delete job sluice-setup") // later steps expect only the nodes' pods
 }
 
 // startLoad starts a producer that numbers its records, and a consumer in a group. Without -E, kcat exits

@@ -59,6 +59,17 @@ racks:
 schemaRegistry:
   enabled: false
 
+# Set-up files, which a Job applies as one declaration after each install and upgrade.
+setup:
+  # The text of each file, by its name. Those named *.yaml or *.yml are set-up files, and may name the others.
+  files: {}
+  # The names of ConfigMaps with further such files.
+  configMaps: []
+  # A Secret with passwords. Each key is a variable for password-env, and a file for password-file.
+  secretName: ""
+  # Deletes the other ACLs of the users that the files name. Otherwise such an ALLOW fails the release.
+  replaceAcls: false
+
 tieredStorage:
   # Such as s3://BUCKET/PREFIX.
   url: ""

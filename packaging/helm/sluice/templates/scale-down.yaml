@@ -1,7 +1,7 @@
 {{- /*
 An upgrade that lowers replicas drains the leaving brokers first, and fails without a change if that
-is impossible. Afterwards it unregisters them. Other upgrades have no hooks, so they need no working
-cluster.
+is impossible. Afterwards it unregisters them. Other upgrades have no hook before their changes, so they
+can repair a cluster.
 */ -}}
 {{- $name := include "sluice.name" . }}
 {{- $from := dig "spec" "replicas" 0 (lookup "apps/v1" "StatefulSet" .Release.Namespace $name) | int }}
