@@ -29,13 +29,13 @@ func (s *Server) admit(r *http.Request) (audit.Actor, error) {
 	case err != nil:
 		return audit.Actor{}, err
 	case found.User != "":
-		return s.logins.Actor(r, found.User), nil
+		return s.logins.Actor(r, found.User, found.Groups), nil
 	case !s.logins.AdmitsAnonymous(s.Config().SchemaRegistryListenerName() != ""):
 		return audit.Actor{}, catalog.Errorf(http.StatusUnauthorized, "Unauthorized. Log in as on the broker: with a password, a token or a certificate.")
 	case web.FromBrowser(r) && s.mayBeRebound(r.Host):
 		return audit.Actor{}, catalog.Errorf(http.StatusForbidden, "A browser must use localhost, an IP address or a name in sluice.admin.trusted.hosts.")
 	}
-	return s.logins.Actor(r, "ANONYMOUS"), nil
+	return s.logins.Actor(r, "ANONYMOUS", nil), nil
 }
 
 // mayBeRebound does not look at the peer, because behind a container's published port the local browser is a remote one.

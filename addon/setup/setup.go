@@ -187,7 +187,7 @@ type User struct {
 // ACL declares ACLs, in the terms of sluice acl allow.
 type ACL struct {
 	Place            `yaml:"-"`
-	User             string `yaml:"user" required:"true" doc:"A user's name, or * for all."`
+	User             string `yaml:"user" required:"true" doc:"A user's name, * for all, or Group:NAME."`
 	Allow            List   `yaml:"allow,omitempty,flow" doc:"Operations to allow: Kafka's, produce or consume."`
 	Deny             List   `yaml:"deny,omitempty,flow" doc:"Operations to deny."`
 	Topics           List   `yaml:"topics,omitempty,flow" doc:"Topic names, or * for all."`

@@ -58,7 +58,7 @@ func (s *Server) admit(ctx context.Context, r *http.Request, body []byte) (*call
 	}
 	c := &call{Server: s, ctx: ctx, origin: "http://" + r.Host, region: defaultRegion, trace: r.Header.Get("X-Amzn-Trace-Id")}
 	c.user = localclient.User{Name: found.User, TokenAuthenticated: found.TokenAuthenticated, Addr: web.PeerAddr(r)}
-	c.actor = s.logins.Actor(r, found.User)
+	c.actor = s.logins.Actor(r, found.User, nil) // the endpoint takes no OAuth token, so nobody has groups
 	if r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https" {
 		c.origin = "https://" + r.Host
 	}

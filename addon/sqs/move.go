@@ -58,7 +58,7 @@ func (c *call) startMessageMoveTask(in *startMoveInput) (out taskHandle, err err
 			return nil, sqswire.InvalidParameterValue.Errorf("There is already a task running. Only one active task is allowed for a source queue arn at a given time.")
 		}
 		tasks := append([]moveTask{task}, earlier[:min(len(earlier), maxKeptTasks-1)]...)
-		return &queueMoves{Queue: source.identity(), User: moveUser(c.user), Tasks: tasks}, nil
+		return &queueMoves{Queue: source.identity(), User: moveUser{c.user.Name, c.user.TokenAuthenticated, c.user.Addr}, Tasks: tasks}, nil
 	})
 	if err != nil {
 		return out, err

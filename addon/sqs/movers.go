@@ -98,7 +98,8 @@ func (m *Movers) takeResults() (running map[string]bool, err error) {
 
 // start makes the first check-in itself, so that the service goes on failing while the state takes no report.
 func (m *Movers) start(turn context.Context, source *queue, stored *queueMoves) error {
-	user, task := localclient.User(stored.User), stored.Tasks[0]
+	user := localclient.User{Name: stored.User.Name, TokenAuthenticated: stored.User.TokenAuthenticated, Addr: stored.User.Addr}
+	task := stored.Tasks[0]
 	actor := audit.Actor{Principal: acl.UserNamed(user.Name), Host: user.Addr, Listener: portName, Request: "move task " + task.ID}
 	ctx, cancel := outlast(turn, handOverTimeout)
 	one := &mover{call: &call{Server: m.server(ctx), ctx: ctx, user: user, actor: actor}, turn: turn, source: source, task: task}

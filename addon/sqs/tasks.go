@@ -57,7 +57,7 @@ func (q *queue) identity() queueIdentity {
 	return id
 }
 
-// moveUser is a localclient.User as it is stored.
+// moveUser is a localclient.User as it is stored. No caller of the endpoint has groups.
 type moveUser struct {
 	Name               string     `json:"name"`
 	TokenAuthenticated bool       `json:"token,omitempty"`

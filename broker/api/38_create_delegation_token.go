@@ -4,7 +4,7 @@ package api
 //
 // Versions 1–3: 2 is flexible; 3 can name another owner (KIP-373).
 //
-// Differences from Apache Kafka: queuewire.AccessKey.
+// Differences from Apache Kafka: queuewire.AccessKey. A login with groups gets no token for itself.
 
 import (
 	"cmp"
@@ -58,6 +58,9 @@ func (h *Handlers) createDelegationToken(c *pipeline.Context, request *kmsg.Crea
 func checkTokenRequest(c *pipeline.Context, request *kmsg.CreateDelegationTokenRequest, owner acl.Principal) *kerr.Error {
 	switch {
 	case !mayUseTokenAPIs(c):
+		return kerr.DelegationTokenRequestNotAllowed
+	case c.Principal.Groups != nil && owner == c.Subject().Principal:
+		// A delegation token has no groups, so its owner would escape every DENY for them.
 		return kerr.DelegationTokenRequestNotAllowed
 	case isAccessKey(&request.UnknownTags): // it outlasts the operator's limits, so it needs the right to create a user
 		if !c.Authorize(acl.Alter, acl.Cluster, acl.ClusterName) {

@@ -36,7 +36,7 @@ func (h *Handlers) consumerGroupHeartbeat(c *pipeline.Context, request *kmsg.Con
 		ClientHost:                    clientHost(c.RemoteAddr),
 	}
 	if !c.Unrestricted() {
-		heartbeat.Viewer = topicViewer{h.Authorizer, c.Subject()}
+		heartbeat.Viewer, heartbeat.UserGroups = topicViewer{h.Authorizer, c.Subject()}, c.Principal.Groups.Digest()
 	}
 	assignors, _ := h.Config().ConsumerAssignors()
 	response := heartbeat.Refusal(assignors)

@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -17,6 +18,8 @@ var authorizerRows = []Row{
 		Doc: "Principals that ACLs do not restrict, separated by semicolons, such as User:admin;User:broker."},
 	{Name: "allow.everyone.if.no.acl.found", Type: Boolean, Default: "false", Internal: true,
 		Doc: "Allows every operation on a resource that has no ACLs."},
+	{Name: acl.GroupsClaimConfig, Type: String, NoDefault: true, Internal: true,
+		Doc: "The claim of an OAuth token that lists the user's groups, which ACLs match as Group:NAME; for example groups or realm_access.roles."},
 	{Name: "sluice.audit.enable", Type: Boolean, NoDefault: true, Internal: true,
 		Doc: "Logs administrative changes, failed logins and denials; if unset, true when there is an authorizer or a listener authenticates clients."},
 }
@@ -26,6 +29,9 @@ func (b *Broker) ACLPolicy() acl.Policy {
 	users, _ := acl.ParseSuperUsers(b.values.text("super.users")) // validated by Load
 	return acl.Policy{SuperUsers: users, AllowIfNoACL: b.values.bool("allow.everyone.if.no.acl.found")}
 }
+
+// GroupsClaim returns the claim of an OAuth token that has the user's groups, or "".
+func (b *Broker) GroupsClaim() string { return b.values.text(acl.GroupsClaimConfig) }
 
 // StartsEarly reports whether a listener serves super users before the ACLs are loaded.
 func (b *Broker) StartsEarly(listener string) bool {
@@ -63,6 +69,12 @@ func (b *Broker) checkAuthorizer(problem func(key, format string, args ...any)) 
 	for _, key := range []string{"create.topic.policy.class.name", "alter.config.policy.class.name"} {
 		if b.values.text(key) != "" {
 			problem(key, "%s, so the policy would not be enforced; remove the setting and rely on ACLs", javaPlugin)
+		}
+	}
+	// Ignored, this would leave the listener's users without groups, and so outside every DENY for one.
+	for _, key := range slices.Sorted(maps.Keys(b.layers.static)) {
+		if strings.HasSuffix(key, "."+acl.GroupsClaimConfig) {
+			problem(key, "the claim is the same for all listeners: write %s", acl.GroupsClaimConfig)
 		}
 	}
 	known := slices.Clone(b.ControllerListenerNames)

@@ -33,3 +33,12 @@ func TestLoad_RefusesPolicyClassesBesideAnAuthorizer(t *testing.T) {
 		}
 	}
 }
+
+func TestLoad_RefusesAGroupsClaimForOneListener(t *testing.T) {
+	for prefix, refused := range map[string]bool{"": false, "listener.name.plaintext.": true, "listener.name.plaintext.oauthbearer.": true} {
+		file := map[string]string{"authorizer.class.name": StandardAuthorizer, prefix + "sluice.oauthbearer.groups.claim.name": "groups"}
+		if _, _, err := Load(Sources{Profile: DevProfile(), File: file}); strings.Contains(fmt.Sprint(err), "all listeners") != refused {
+			t.Errorf("%q: %v", prefix, err)
+		}
+	}
+}

@@ -6,7 +6,7 @@ type OAuthSettings struct {
 	JWKSURL                                        string
 	JWKSRefreshMs, JWKSBackoffMs, JWKSBackoffMaxMs int64
 	Audiences                                      []string
-	Issuer, SubjectClaim                           string
+	Issuer, SubjectClaim, GroupsClaim              string
 	AllowUnverifiedAudience, AllowUnverifiedIssuer bool
 	ClockSkewSeconds                               int64
 	ValidatorClass                                 string
@@ -32,6 +32,7 @@ func (b *Broker) OAuth(listener string) OAuthSettings {
 		Audiences:               get("expected.audience").list,
 		Issuer:                  get("expected.issuer").text,
 		SubjectClaim:            get("sub.claim.name").text,
+		GroupsClaim:             b.GroupsClaim(),
 		AllowUnverifiedAudience: get("allow.unverified.audience").number == 1,
 		AllowUnverifiedIssuer:   get("allow.unverified.issuer").number == 1,
 		ClockSkewSeconds:        get("clock.skew.seconds").number,
@@ -80,3 +81,6 @@ func (b *Broker) Principals(listener string) PrincipalSettings {
 
 // AdminListenerName returns sluice.admin.listener.name.
 func (b *Broker) AdminListenerName() string { return b.values.text("sluice.admin.listener.name") }
+
+// AdminLogoutURL returns sluice.admin.logout.url.
+func (b *Broker) AdminLogoutURL() string { return b.values.text("sluice.admin.logout.url") }

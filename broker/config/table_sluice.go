@@ -7,6 +7,8 @@ var sluiceRows = []Row{
 		Doc: "Lets any caller of the admin port do what an anonymous Kafka client may not, such as reset a broker that requires authentication."},
 	{Name: "sluice.admin.listener.name", Type: String, NoDefault: true, Internal: true,
 		Doc: "The listener whose certificate and logins the admin port uses; if unset, the first client listener that authenticates."},
+	{Name: "sluice.admin.logout.url", Type: String, NoDefault: true, Internal: true,
+		Doc: "Where the console's Log out button leads a user whom a proxy has logged in, such as /oauth2/sign_out."},
 	{Name: "sluice.admin.trusted.hosts", Type: List, Valid: AnyList, Internal: true,
 		Doc: "Host names under which a browser may use the admin port, besides localhost, IP addresses and the advertised hosts."},
 	{Name: "sluice.balance.enable", Type: Boolean, Default: "false", Update: ClusterWide, Internal: true,

@@ -37,6 +37,21 @@ func (n *Node) loadACLsWhenCaughtUp(registration *lifecycle.Controller) {
 	})
 }
 
+// idleGroupDenials counts the DENY ACLs that deny none of this broker's clients, because it reads no groups.
+func (n *Node) idleGroupDenials() (count int) {
+	if n.authorizer == nil || !n.static.IsBroker || n.static.GroupsClaim() != "" {
+		return 0
+	}
+	denials := acl.Everything()
+	denials.Permission = acl.Deny
+	for _, b := range n.controller.Image().ACLs(denials) {
+		if b.IsForGroup() {
+			count++
+		}
+	}
+	return count
+}
+
 // SuperUser returns the user as which the node works for its operator: the first of super.users.
 // almighty is false if ACLs apply to it, because there is none.
 func (n *Node) SuperUser() (user localclient.User, almighty bool) {

@@ -76,6 +76,7 @@ func (n *Node) inspectSelf() report.Node {
 	for _, cause := range n.tls.ReloadErrors() {
 		self.Renewals = append(self.Renewals, inspect.Shorten(cause))
 	}
+	self.IdleGroupDenials = n.idleGroupDenials()
 	n.reportDisks(&self)
 	if n.diskBlocked() { // the checks read files, so the report would wait for the disk that it is about
 		return self

@@ -106,14 +106,14 @@ func notApplicable(operations string, t acl.ResourceType) error {
 }
 
 // ParsePrincipal treats a name without a type as a user. Names such as svc:shop have colons too, and an ACL for the
-// type svc would match no principal. So the only types are User, and Group, which some authorizers know.
+// type svc would match no principal. So the only types are User and Group.
 func ParsePrincipal(text string) (acl.Principal, error) {
 	p, typed := acl.ParsePrincipal(text)
-	if !typed || p.Type != "Group" && !strings.EqualFold(p.Type, "User") {
+	if !typed || !strings.EqualFold(p.Type, acl.GroupType) && !strings.EqualFold(p.Type, "User") {
 		p = acl.UserNamed(text)
 	}
-	if p.Name == "" || strings.HasPrefix(text, ":") || p.Type != "User" && strings.EqualFold(p.Type, "User") {
-		return p, fmt.Errorf("principal %q: want NAME or User:NAME; the type is case-sensitive", text)
+	if p.Name == "" || strings.HasPrefix(text, ":") || p.Type != "User" && p.Type != acl.GroupType {
+		return p, fmt.Errorf("principal %q: want NAME, User:NAME or Group:NAME; the type is case-sensitive", text)
 	}
 	return p, nil
 }

@@ -43,7 +43,7 @@ func newKey(id, user string, hmac []byte, createdMs, expiresMs int64) Key {
 func tokenRefusal(attempt string, code int16) error {
 	remedies := map[int16]string{
 		kerr.DelegationTokenAuthDisabled.Code:        "set the same delegation.token.secret.key on every node",
-		kerr.DelegationTokenRequestNotAllowed.Code:   "log in, and not with a token",
+		kerr.DelegationTokenRequestNotAllowed.Code:   "log in, and not with a delegation token; a login with groups can create keys only for other users",
 		kerr.DelegationTokenAuthorizationFailed.Code: "that needs ALTER on the cluster",
 	}
 	return client.Failed(attempt, kerr.ErrorForCode(code), remedies[code])

@@ -80,7 +80,11 @@ func Effective(b acl.Binding) (acl.Binding, error) {
 	}
 	b.Principal = principal.String()
 	b.Host, err = parseHost(b.Host)
-	if principal.Name != acl.Wildcard {
+	switch {
+	case principal.Name == acl.Wildcard:
+	case principal.Type == acl.GroupType:
+		err = cmp.Or(CheckName(GroupName, principal.Name), err)
+	default:
 		err = cmp.Or(CheckName(UserName, principal.Name), err)
 	}
 	kind := ResourceName

@@ -56,6 +56,10 @@ func TestEffective_ChecksEveryName(t *testing.T) {
 	}{
 		{"*", "*", acl.Literal, true},
 		{"Group:ops", "billing.", acl.Prefixed, true},
+		{"Group:Domain Users", "billing", acl.Literal, true},
+		{"User:group:ops", "billing", acl.Literal, true},
+		{"group:ops", "billing", acl.Literal, false},
+		{"Group:ops,dev", "billing", acl.Literal, false},
 		{"alice", "*", acl.Prefixed, false},
 		{"alice", "billing ", acl.Literal, false},
 		{"User:alice ", "billing", acl.Literal, false},

@@ -11,28 +11,57 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/client"
+	"sluice/internal/auth/acl"
 	"sluice/protocol/ext/report"
 )
 
 // warningTimeout keeps a broker that hangs from using up the time of the change itself.
 const warningTimeout = 2 * time.Second
 
-// nodesLogInAs reports whether a live broker says that it logs in to other nodes as the user.
-func nodesLogInAs(ctx context.Context, cl *kgo.Client, user string) bool {
+// brokersWhere returns the live brokers whose named configs pass a test. A broker that does not respond,
+// or that denies the operator the right to them, is tested without any.
+func brokersWhere(ctx context.Context, cl *kgo.Client, test func(configs map[string]string) bool, names ...string) (found []int32) {
 	ctx, cancel := context.WithTimeout(ctx, warningTimeout)
 	defer cancel()
 	brokers, _ := kadm.NewClient(cl).ListBrokers(ctx) // the change itself then fails too
-	uses := make([]bool, len(brokers))
+	configs := make([]map[string]string, len(brokers))
 	var asking sync.WaitGroup
 	for i, b := range brokers {
 		asking.Go(func() {
-			// Kafka and release 0.8 have no such report, and the operator may lack the right to it.
-			configs, _ := client.BrokerConfigs(ctx, cl.Broker(int(b.NodeID)), "read the node's login", b.NodeID, report.OfSCRAMLogins.Name())
-			uses[i] = slices.Contains(report.OfSCRAMLogins.In(configs), user)
+			configs[i], _ = client.BrokerConfigs(ctx, cl.Broker(int(b.NodeID)), "read the node's configs", b.NodeID, names...)
 		})
 	}
 	asking.Wait()
-	return slices.Contains(uses, true)
+	for i, b := range brokers {
+		if test(configs[i]) {
+			found = append(found, b.NodeID)
+		}
+	}
+	return found
+}
+
+// nodesLogInAs reports whether a live broker says that it logs in to other nodes as the user. Kafka and
+// release 0.8 have no such report.
+func nodesLogInAs(ctx context.Context, cl *kgo.Client, user string) bool {
+	uses := func(configs map[string]string) bool { return slices.Contains(report.OfSCRAMLogins.In(configs), user) }
+	return len(brokersWhere(ctx, cl, uses, report.OfSCRAMLogins.Name())) > 0
+}
+
+// CheckGroupDenials fails if new ACLs have a DENY for a group, and a broker says that it gives no login
+// any groups. Kafka passes, because it may have an authorizer that knows groups.
+func CheckGroupDenials(ctx context.Context, cl *kgo.Client, bindings []acl.Binding) error {
+	i := slices.IndexFunc(bindings, acl.Binding.DeniesGroup)
+	if i < 0 {
+		return nil
+	}
+	knowsNone := func(configs map[string]string) bool {
+		return report.InstanceID.In(configs) != "" && configs[acl.GroupsClaimConfig] == ""
+	}
+	if brokers := brokersWhere(ctx, cl, knowsNone, report.InstanceID.Name(), acl.GroupsClaimConfig); len(brokers) > 0 {
+		return fmt.Errorf("a DENY for %q would deny nobody on broker %d, which reads no groups from OAuth tokens: set %s on every node first",
+			bindings[i].Principal, brokers[0], acl.GroupsClaimConfig)
+	}
+	return nil
 }
 
 const rotationAdvice = "move the nodes to a second user, as in docs/operate/authentication.md"

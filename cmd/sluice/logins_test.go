@@ -27,7 +27,7 @@ func TestLoginCommands(t *testing.T) {
 		"ssl.truststore.type": "PEM", "ssl.truststore.location": stores + "/authority.pem",
 		"sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-512,OAUTHBEARER", "connection.failed.authentication.delay.ms": "0",
 		"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:admin",
-		"delegation.token.secret.key": "key",
+		"delegation.token.secret.key": "key", "sluice.oauthbearer.groups.claim.name": "groups",
 	}
 	maps.Copy(settings, provider.Settings())
 	testscript.Run(t, testscript.Params{
@@ -50,6 +50,7 @@ func TestLoginCommands(t *testing.T) {
 			e.Vars = append(e.Vars, "HOME="+e.WorkDir, "SLUICE_BOOTSTRAP="+b.Address(), "ADMIN="+b.AdminAddress(), "CA="+ca, "TLS=--tls-ca="+ca,
 				"SLUICE_SASL_PASSWORD=secret", "TOKEN_URL="+provider.TokenURL, "TOKEN="+provider.Token("admin", nil),
 				"EXPIRED="+provider.Token("admin", map[string]any{"exp": 86400}), "FOREIGN="+provider.Token("admin", map[string]any{"aud": "billing"}),
+				"CONTRACTOR="+provider.Token("carol", map[string]any{"groups": []string{"staff", "contractors"}}),
 				"NAMELESS="+provider.Token("admin", map[string]any{"sub": nil}))
 			return nil
 		},

@@ -57,7 +57,7 @@ func (c Console) Run(ctx context.Context, request any, f func(*Call) error) erro
 	caller := guard.CallerOf(ctx)
 	call := &Call{
 		Context: ctx, Node: node, shared: c.Shared, Decoders: map[string]readable.Decoder{},
-		user: localclient.User{Name: caller.User, TokenAuthenticated: caller.TokenAuthenticated, Addr: caller.Addr},
+		user: localclient.User{Name: caller.User, Groups: caller.Groups, TokenAuthenticated: caller.TokenAuthenticated, Addr: caller.Addr},
 	}
 	for b := range node.Image.Brokers() {
 		if !b.Fenced {

@@ -62,6 +62,9 @@ func createACL(c *call.Call, a acl) (call.Empty, error) {
 		return call.Empty{}, err
 	}
 	binding, err := access.Effective(a.binding())
+	if err == nil {
+		err = access.CheckGroupDenials(c, c.Client, []rules.Binding{binding})
+	}
 	if err != nil {
 		return call.Empty{}, call.BadRequest("%w", err)
 	}

@@ -85,6 +85,7 @@ func checks() []check {
 		{configs: report.OfStaleOffsets.Names(), run: checkStaleOffsets},
 		{configs: node, run: checkProducers},
 		{configs: node, run: checkSkippedConfigs},
+		{configs: node, run: checkGroupDenials},
 		{configs: services, run: checkServices},
 		{configs: report.OfRefusals.Names(), run: checkRefusals},
 	}

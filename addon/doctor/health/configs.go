@@ -3,6 +3,7 @@ package health
 import (
 	"fmt"
 
+	"sluice/internal/auth/acl"
 	"sluice/internal/shell"
 	"sluice/internal/units"
 )
@@ -24,5 +25,18 @@ func checkSkippedConfigs(c Cluster, f *findings) {
 			f.add(Warning, code, fmt.Sprintf("broker %d has %s without effect", b.ID, units.Count(more, "more stored config")), "read the warnings of its start")
 		}
 		return
+	}
+}
+
+// checkGroupDenials finds a broker on which a DENY for a group of users denies nobody. Kafka's tools create
+// such an ACL without a check, and a broker can lose the config afterwards.
+func checkGroupDenials(c Cluster, f *findings) {
+	for _, b := range c.Brokers {
+		if n := b.Node(); n != nil && n.IdleGroupDenials > 0 {
+			f.add(Warning, "deny-without-effect",
+				fmt.Sprintf("broker %d reads no groups from OAuth tokens, so it ignores %s for Group: principals", b.ID, units.Count(n.IdleGroupDenials, "DENY ACL")),
+				"set "+acl.GroupsClaimConfig+" on every node, or deny the users by name")
+			return
+		}
 	}
 }

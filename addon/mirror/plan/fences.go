@@ -62,7 +62,8 @@ func shutsOut(rights []acl.Binding) func(acl.Binding) bool {
 
 // limits reports whether a DENY takes back any part of a right.
 func limits(deny, right acl.Binding) bool {
-	sharesPrincipal := deny.Principal == right.Principal || isForEveryone(deny) || isForEveryone(right)
+	// Only the identity provider knows who is in a group, so it may be anybody.
+	sharesPrincipal := deny.Principal == right.Principal || isForEveryone(deny) || isForEveryone(right) || deny.IsForGroup() || right.IsForGroup()
 	// A right to read also allows DESCRIBE, so it would be wider without a DENY of that.
 	deniesPart := sharesOperation(deny, right) || right.Operation.Implies(deny.Operation)
 	return deny.Permission == acl.Deny && sharesPrincipal && deniesPart && (includes(deny, right) || includes(right, deny))

@@ -101,3 +101,14 @@ func TestACLView_Reached(t *testing.T) {
 		t.Errorf("reached %q", got)
 	}
 }
+
+func TestLimits_AnyUserMayBeInAGroup(t *testing.T) {
+	for _, ofGroup := range []int{0, 1} {
+		b := script{TestData: &datadriven.TestData{Input: "pair !b:topic:t a:topic:t"}}
+		pair := b.bindings("pair")
+		pair[ofGroup].Principal = "Group:ops"
+		if !limits(pair[0], pair[1]) {
+			t.Errorf("%s does not limit %s", pair[0], pair[1])
+		}
+	}
+}

@@ -108,6 +108,9 @@ func (p *planner) acl(ctx context.Context, a setup.ACL) error {
 		return err
 	}
 	if missing := slices.DeleteFunc(slices.Clone(a.Bindings), existing.has); len(missing) > 0 {
+		if err := access.CheckGroupDenials(ctx, p.Kafka, missing); err != nil {
+			return err
+		}
 		p.add(a.Place, Step{Action: "create", Kind: "acl", Name: principal, Detail: describeRights(missing)}, func(ctx context.Context, c *connection) error {
 			_, err := access.CreateACLs(ctx, c.kafka, missing)
 			return err

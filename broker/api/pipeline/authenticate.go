@@ -47,7 +47,7 @@ func authenticate(c *Context, in inbound) (Reply, bool) {
 		return reply, true
 	}
 	if id := p.session.Identity(); id.User != "" {
-		c.Principal = Principal{Type: "User", Name: id.User, TokenAuthenticated: id.TokenAuthenticated}
+		c.Principal = Principal{Type: "User", Name: id.User, TokenAuthenticated: id.TokenAuthenticated, Groups: id.Groups}
 	}
 	return Reply{}, false
 }

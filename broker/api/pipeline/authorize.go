@@ -118,12 +118,12 @@ func (c *Context) Operations(requested bool, t acl.ResourceType, name string) (b
 }
 
 func (c *Context) Subject() acl.Subject {
-	return acl.Subject{Principal: acl.Principal{Type: c.Principal.Type, Name: c.Principal.Name}, Host: hostAddress(c.RemoteAddr)}
+	return acl.Subject{Principal: acl.Principal{Type: c.Principal.Type, Name: c.Principal.Name}, Host: hostAddress(c.RemoteAddr), Groups: c.Principal.Groups}
 }
 
 func (c *Context) Actor() audit.Actor {
 	s := c.Subject()
-	return audit.Actor{Principal: s.Principal, Host: s.Host, Listener: c.Listener, ClientID: c.ClientID, Request: c.row.Name}
+	return audit.Actor{Principal: s.Principal, Groups: s.Groups, Host: s.Host, Listener: c.Listener, ClientID: c.ClientID, Request: c.row.Name}
 }
 
 // hostAddress returns the IP address of a, or 0.0.0.0 if it has none.

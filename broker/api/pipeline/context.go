@@ -15,6 +15,7 @@ import (
 	"sluice/broker/security/authz"
 	"sluice/broker/server"
 	"sluice/broker/testhook/trace"
+	"sluice/internal/auth/acl"
 	"sluice/protocol/kafkaerr"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
@@ -59,7 +60,8 @@ type Context struct {
 // Principal is the identity behind a request.
 type Principal struct {
 	Type, Name         string
-	TokenAuthenticated bool // by a delegation token
+	TokenAuthenticated bool        // by a delegation token
+	Groups             *acl.Groups // of an OAuth token; a token with other groups makes another Principal
 }
 
 // Anonymous is the principal of an unauthenticated client.

@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/backend"
+	"sluice/internal/auth/acl"
 	"sluice/protocol/frame"
 	"sluice/replication/metadata"
 )
@@ -25,6 +26,11 @@ const forwardGrace = time.Second
 // errControllerVersion means that the active controller does not support the client's request
 // version, which can happen during an upgrade.
 var errControllerVersion = errors.New("the active controller does not serve this version")
+
+var errControllerKnowsNoGroups = &metadata.Error{
+	Code:    kerr.ClusterAuthorizationFailed.Code,
+	Message: "The active controller cannot check the groups of your token. It must run Sluice 0.11 or later.",
+}
 
 // ToController sends this node's own request to the active controller.
 func (h *Pipeline) ToController(ctx context.Context, request kmsg.Request) (kmsg.Response, error) {
@@ -126,10 +132,12 @@ func (h *Pipeline) inEnvelope(c *Context, request kmsg.Request, body []byte) (km
 	if !ok {
 		return nil, fmt.Errorf("unexpected response type %T for Envelope", untyped)
 	}
-	switch envelope.ErrorCode {
-	case 0:
-	case kerr.UnsupportedVersion.Code:
+	switch code := envelope.ErrorCode; {
+	case code == 0:
+	case code == kerr.UnsupportedVersion.Code:
 		return nil, errControllerVersion
+	case code == kerr.PrincipalDeserializationFailure.Code && c.Principal.Groups != nil:
+		return nil, errControllerKnowsNoGroups
 	default:
 		h.Log.Warn("controller rejected forwarded request", zap.String("api", kmsg.NameForKey(c.Key)), zap.Error(kerr.ErrorForCode(envelope.ErrorCode)))
 		return nil, &metadata.Error{Code: kerr.UnknownServerError.Code}
@@ -150,7 +158,7 @@ func (c *Context) envelope(body []byte) *kmsg.EnvelopeRequest {
 	envelope := kmsg.NewPtrEnvelopeRequest()
 	header := frame.RequestHeader{Key: c.Key, Version: c.Version, CorrelationID: c.CorrelationID, ClientID: &c.ClientID}
 	envelope.RequestData = append(frame.AppendRequestHeader(make([]byte, 0, len(body)+len(c.ClientID)+16), header), body...)
-	envelope.RequestPrincipal = c.Principal.append(nil)
+	envelope.RequestPrincipal = c.Principal.encode()
 	envelope.ClientHostAddress = hostAddress(c.RemoteAddr).AsSlice()
 	return envelope
 }
@@ -158,15 +166,15 @@ func (c *Context) envelope(body []byte) *kmsg.EnvelopeRequest {
 // principalVersion is the version that prefixes a serialized principal.
 const principalVersion = 0
 
-// append writes a principal as Kafka's own serializer does.
-func (p Principal) append(dst []byte) []byte {
-	return (&kmsg.DefaultPrincipalData{Version: principalVersion, Type: p.Type, Name: p.Name, TokenAuthenticated: p.TokenAuthenticated}).AppendTo(dst)
+func (p Principal) encode() []byte {
+	data := kmsg.DefaultPrincipalData{Version: principalVersion, Type: p.Type, Name: p.Name, TokenAuthenticated: p.TokenAuthenticated}
+	return acl.EncodePrincipal(data, p.Groups)
 }
 
 func parsePrincipal(b []byte) (Principal, error) {
-	var p kmsg.DefaultPrincipalData
-	if err := p.ReadFrom(b); err != nil {
+	p, groups, err := acl.DecodePrincipal(b)
+	if err != nil {
 		return Principal{}, err
 	}
-	return Principal{p.Type, p.Name, p.TokenAuthenticated}, nil
+	return Principal{p.Type, p.Name, p.TokenAuthenticated, groups}, nil
 }

@@ -7,12 +7,14 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/backend"
 	"sluice/broker/brokertest/apitest"
 	"sluice/broker/security/audit"
 	"sluice/broker/security/quota"
+	"sluice/internal/auth/acl"
 	"sluice/internal/clock"
 	"sluice/protocol/logrecord"
 	"sluice/replication/metadata"
@@ -64,6 +66,20 @@ func TestChannelFor_NamesTheClientIfTheControllerNeedsIt(t *testing.T) {
 		if !errors.Is(err, errors.ErrUnsupported) || sent != c.want {
 			t.Errorf("%s: sent %s, %v", name, sent.Name(), err)
 		}
+	}
+}
+
+func TestPass_ExplainsAControllerThatKnowsNoGroups(t *testing.T) {
+	h := &Pipeline{}
+	h.hooks.BeforeForward = func(context.Context, kmsg.Request) {}
+	h.Channel = backend.ChannelFunc(func(context.Context, kmsg.Request) (kmsg.Response, error) {
+		return &kmsg.EnvelopeResponse{ErrorCode: kerr.PrincipalDeserializationFailure.Code}, nil
+	})
+	client := anonymousClient(h)
+	client.Context = t.Context()
+	client.Principal.Groups, _ = acl.NewGroups("ops")
+	if _, err := h.Pass(client, apitest.CreateTopics()); !errors.Is(err, errControllerKnowsNoGroups) {
+		t.Errorf("got %v", err)
 	}
 }
 

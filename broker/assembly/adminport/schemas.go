@@ -25,7 +25,7 @@ func (p *Port) consoleRegistry(caller guard.Caller) (*call.Registry, error) {
 	}
 	for _, n := range p.slot.Nodes() {
 		if n.SchemaRegistryAddress() != "" && n.Serving() == nil {
-			client, err := n.Registry.Client(audit.Actor{Principal: acl.UserNamed(caller.User), Host: caller.Addr, Listener: "console"})
+			client, err := n.Registry.Client(audit.Actor{Principal: acl.UserNamed(caller.User), Groups: caller.Groups, Host: caller.Addr, Listener: "console"})
 			return &call.Registry{Client: client}, err
 		}
 	}

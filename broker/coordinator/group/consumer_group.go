@@ -130,6 +130,7 @@ type consumerMember struct {
 	progress
 	// subscription is equal for members with the same topics and regex.
 	subscription [sha256.Size]byte
+	userGroups   uint32 // the UserGroups of its last heartbeat; not stored
 }
 
 func (m *consumerMember) regex() string {

@@ -36,12 +36,16 @@ func (o *op) consumerHeartbeat(req *ConsumerHeartbeatRequest) (*kmsg.ConsumerGro
 		return nil, err
 	}
 	g.regexRefresh.viewer = req.Viewer
+	if known := g.members[id]; known != nil && known.userGroups != req.UserGroups {
+		g.regexRefresh.rightsChanged = true
+	}
 	regexes := len(g.regexes)
 	resubscribed := g.putMember(o, cfg, id, req.applyTo(g.memberRecord(id)))
 	if len(g.regexes) > max(regexes, maxGroupRegexes) {
 		return nil, errorf(kerr.InvalidRegularExpression, "The group already subscribes to %d regular expressions.", regexes)
 	}
 	m := g.members[id]
+	m.userGroups = req.UserGroups
 	g.updateTarget(o, cfg)
 	reassigned := g.reconcile(o, m, req.Topics, resubscribed)
 	o.renewSession(g, id, cfg.SessionTimeoutMs)

@@ -62,6 +62,9 @@ type regexRefresh struct {
 	version int64       // the Topics.Version of the last result
 	backoff timer       // scheduled after the log has refused a result
 	viewer  TopicViewer // of the latest heartbeat, as in Kafka
+	// rightsChanged is set when a member has logged in again with other groups, until the next job starts.
+	// The member would otherwise keep topics that it may no longer read, and miss those that it now may.
+	rightsChanged bool
 }
 
 // RegexJob asks, in machine.Effects.Outside, to match a group's regexes against all topic names,
@@ -121,11 +124,14 @@ func (g *consumerGroup) isStale(regex string, topics *Topics) bool {
 	return g.regexRefresh.version != topics.Version || g.isUnresolved(regex)
 }
 
-// refreshRegexes starts a job for the new regexes, or for all if the topics have changed.
+// refreshRegexes starts a job for the new regexes, or for all if the topics or the rights have changed.
 func (g *consumerGroup) refreshRegexes(o *op) {
 	refresh := &g.regexRefresh
 	if len(g.regexes) == 0 || refresh.running || refresh.backoff.Scheduled() {
 		return
+	}
+	if refresh.rightsChanged {
+		refresh.version, refresh.rightsChanged = noVersion, false
 	}
 	job := &RegexJob{group: g, topics: o.topics, viewer: refresh.viewer, matches: map[string][]string{}}
 	for regex := range g.regexes {

@@ -36,6 +36,8 @@ type ConsumerHeartbeatRequest struct {
 	NewMemberID string // a random ID, used if the request has none
 
 	Viewer TopicViewer // nil lets regexes match every topic
+	// UserGroups is a digest of the groups of the sender's login, on which the Viewer's answers depend.
+	UserGroups uint32
 }
 
 // Refusal returns the error response to an invalid request, or nil. It needs no group state, so

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/peer/noderpc"
+	"sluice/internal/auth/acl"
 	"sluice/protocol/frame"
 )
 
@@ -82,6 +83,6 @@ func (u User) envelope(request []byte) []byte {
 	if u.Addr.IsValid() {
 		host = u.Addr.Unmap()
 	}
-	envelope := kmsg.EnvelopeRequest{RequestData: request, RequestPrincipal: principal.AppendTo(nil), ClientHostAddress: host.AsSlice()}
+	envelope := kmsg.EnvelopeRequest{RequestData: request, RequestPrincipal: acl.EncodePrincipal(principal, u.Groups), ClientHostAddress: host.AsSlice()}
 	return envelope.AppendTo(nil)
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker/peer/noderpc"
+	"sluice/internal/auth/acl"
 	"sluice/internal/clock"
 	"sluice/replication/transport"
 )
@@ -28,8 +29,9 @@ import (
 // User is the identity under which requests run.
 type User struct {
 	Name               string
-	TokenAuthenticated bool       // by a delegation token
-	Addr               netip.Addr // for the hosts in ACLs; the zero value stands for 0.0.0.0
+	TokenAuthenticated bool        // by a delegation token
+	Groups             *acl.Groups // of an OAuth token
+	Addr               netip.Addr  // for the hosts in ACLs; the zero value stands for 0.0.0.0
 }
 
 // Options says how a node reaches the brokers.

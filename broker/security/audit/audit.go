@@ -25,6 +25,7 @@ import (
 // Actor identifies the source of a request. Empty fields are omitted from the log.
 type Actor struct {
 	Principal acl.Principal // for a failed login, the claimed identity
+	Groups    *acl.Groups
 	Host      netip.Addr
 	Listener  string
 	ClientID  string
@@ -32,7 +33,9 @@ type Actor struct {
 }
 
 // Subject returns the part of an actor that ACLs match.
-func (a *Actor) Subject() acl.Subject { return acl.Subject{Principal: a.Principal, Host: a.Host} }
+func (a *Actor) Subject() acl.Subject {
+	return acl.Subject{Principal: a.Principal, Host: a.Host, Groups: a.Groups}
+}
 
 // Log is a node's audit log.
 type Log struct {
@@ -75,7 +78,8 @@ func (l *Log) LoginFailed(by Actor, mechanism, reason string) {
 
 // Denied records a denial, with the DENY that caused it or the ALLOW that is missing.
 func (l *Log) Denied(by Actor, a acl.Action, d acl.Decision) {
-	if l == nil || !l.denials.admit(by.Subject(), a) {
+	// The groups are not part of the source, because equal ones can have different addresses.
+	if l == nil || !l.denials.admit(acl.Subject{Principal: by.Principal, Host: by.Host}, a) {
 		return
 	}
 	missing := ""
@@ -86,7 +90,8 @@ func (l *Log) Denied(by Actor, a acl.Action, d acl.Decision) {
 		}.String()
 	}
 	l.write(zap.WarnLevel, "access denied", by, text("operation", a.Operation.String()),
-		text("resource", a.Type.String()+":"+a.Name), text("rule", d.Rule()), text("missing_acl", missing))
+		text("resource", a.Type.String()+":"+a.Name), text("rule", d.Rule()), text("missing_acl", missing),
+		text("groups", strings.Join(by.Groups.Names(), ",")))
 }
 
 func (l *Log) write(level zapcore.Level, message string, by Actor, details ...zap.Field) {

@@ -38,7 +38,8 @@ func TestLog_RateLimits(t *testing.T) {
 		l := New(zap.New(core), c)
 		defer l.Close()
 		deny := func(user, topic string) {
-			l.Denied(Actor{Principal: acl.UserNamed(user)}, acl.Write.On(acl.Topic, topic), acl.Decision{Reason: acl.NoMatch})
+			groups, _ := acl.NewGroups("ops") // as in each forwarded request
+			l.Denied(Actor{Principal: acl.UserNamed(user), Groups: groups}, acl.Write.On(acl.Topic, topic), acl.Decision{Reason: acl.NoMatch})
 		}
 		for i := range 1000 {
 			deny("scanner", fmt.Sprint(i))

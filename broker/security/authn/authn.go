@@ -22,6 +22,7 @@ import (
 	"sluice/broker/security/audit"
 	"sluice/broker/security/authn/bearer"
 	"sluice/broker/security/username"
+	"sluice/internal/auth/acl"
 	"sluice/internal/auth/kerberos"
 	"sluice/internal/auth/scram"
 	"sluice/internal/clock"
@@ -37,6 +38,7 @@ const (
 // Identity is who a client has logged in as.
 type Identity struct {
 	User               string
+	Groups             *acl.Groups   // of an OAuth token
 	TokenAuthenticated bool          // by a delegation token
 	Lifetime           time.Duration // of the login; 0 if it does not expire
 }

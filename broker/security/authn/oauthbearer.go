@@ -63,7 +63,8 @@ func (e *bearerExchange) step(ctx context.Context, message string) (challenge st
 	return "", err == nil, err
 }
 
-func (e *bearerExchange) verify(ctx context.Context, token string) (err error) {
-	e.identity.User, e.identity.Lifetime, err = e.validator.Validate(ctx, token, time.UnixMilli(e.clock.NowMs()))
+func (e *bearerExchange) verify(ctx context.Context, token string) error {
+	holder, err := e.validator.Validate(ctx, token, time.UnixMilli(e.clock.NowMs()))
+	e.identity = Identity{User: holder.Subject, Groups: holder.Groups, Lifetime: holder.Lifetime}
 	return err
 }

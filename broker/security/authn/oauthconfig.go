@@ -39,7 +39,7 @@ func (o Options) newValidator(ctx context.Context, listener string, modules []ja
 	switch {
 	case handler == unsecuredValidator, !expectsSigned && len(oauth.WithPrefix(options, "unsecured")) > 0:
 		o.Log.Warn("accepting unsigned OAUTHBEARER tokens: any client can log in as any user", zap.String("listener", listener))
-		return newUnsecuredValidator(options)
+		return newUnsecuredValidator(options, s.GroupsClaim)
 	case s.JWKSURL == "":
 		return nil, fmt.Errorf("OAUTHBEARER needs %s; for unsigned tokens in tests, set %s=%s", jwksKey, serverHandlerKey, unsecuredValidator)
 	case len(s.Audiences) == 0 && !s.AllowUnverifiedAudience:
@@ -55,7 +55,7 @@ func (o Options) newValidator(ctx context.Context, listener string, modules []ja
 		return nil, fmt.Errorf("%s: %w", jwksKey, err)
 	}
 	return &bearer.Validator{
-		Keys: keys, Audiences: s.Audiences, Issuer: s.Issuer, SubjectClaim: s.SubjectClaim,
+		Keys: keys, Audiences: s.Audiences, Issuer: s.Issuer, SubjectClaim: s.SubjectClaim, GroupsClaim: s.GroupsClaim,
 		Skew: time.Duration(max(s.ClockSkewSeconds, 0)) * time.Second,
 	}, nil
 }
@@ -72,7 +72,7 @@ func (o Options) openKeySet(ctx context.Context, listener string, options map[st
 	})
 }
 
-func newUnsecuredValidator(options map[string]string) (*bearer.Validator, error) {
+func newUnsecuredValidator(options map[string]string, groupsClaim string) (*bearer.Validator, error) {
 	option := func(name, fallback string) string {
 		return cmp.Or(strings.TrimSpace(options["unsecuredValidator"+name]), fallback)
 	}
@@ -82,7 +82,7 @@ func newUnsecuredValidator(options map[string]string) (*bearer.Validator, error)
 	}
 	return &bearer.Validator{
 		Unsecured: true, SubjectClaim: option("PrincipalClaimName", "sub"), ScopeClaim: option("ScopeClaimName", "scope"),
-		Scopes: strings.Fields(option("RequiredScope", "")), Skew: millis(int64(skewMs)),
+		Scopes: strings.Fields(option("RequiredScope", "")), Skew: millis(int64(skewMs)), GroupsClaim: groupsClaim,
 	}, nil
 }
 

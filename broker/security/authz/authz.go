@@ -1,7 +1,7 @@
 // Package authz is a node's authorizer. It applies the rules of package acl to the current
 // metadata, and audits denials.
 //
-// An Authorizer is safe for concurrent use, and an allowed check takes no lock. A nil Authorizer
+// An Authorizer is safe for concurrent use, and a repeated check that allows takes no lock. A nil Authorizer
 // stands for a node without authorizer.class.name, and allows everything.
 package authz
 
@@ -23,6 +23,7 @@ type Authorizer struct {
 
 // New returns an Authorizer that has not loaded its ACLs.
 func New(policy acl.Policy, log *audit.Log) *Authorizer {
+	policy.Selections = new(selections)
 	return &Authorizer{policy: policy, audit: log, loaded: make(chan struct{})}
 }
 

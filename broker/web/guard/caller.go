@@ -6,6 +6,7 @@ import (
 	"net/netip"
 
 	"sluice/broker/config"
+	"sluice/internal/auth/acl"
 )
 
 // AnonymousUser is the user of a caller that has not logged in.
@@ -14,7 +15,8 @@ const AnonymousUser = "ANONYMOUS"
 // Caller is the principal behind an admin request.
 type Caller struct {
 	User               string
-	TokenAuthenticated bool // by a delegation token
+	Groups             *acl.Groups // of an OAuth token
+	TokenAuthenticated bool        // by a delegation token
 	Addr               netip.Addr
 	Unrestricted       bool // sluice.admin.unrestricted, or AsOwner, exempts the caller from ACLs
 }

@@ -90,7 +90,7 @@ func (g Guard) Require(access Access, next http.Handler) http.Handler {
 	return g.AsCaller(access, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		node := g.options.Security()
 		caller := CallerOf(r.Context())
-		by := g.logins.Actor(r, caller.User)
+		by := g.logins.Actor(r, caller.User, caller.Groups)
 		if !caller.Unrestricted && !node.Authorizer.Authorize(by, acl.Alter.OnCluster()).Allowed {
 			g.refuse(w, r, fmt.Errorf("%s needs the ALTER permission on the cluster", by.Principal))
 			return
@@ -113,7 +113,7 @@ func (g Guard) AsCaller(access Access, next http.Handler) http.Handler {
 			return
 		}
 		caller := Caller{
-			User: cmp.Or(found.User, AnonymousUser), TokenAuthenticated: found.TokenAuthenticated,
+			User: cmp.Or(found.User, AnonymousUser), Groups: found.Groups, TokenAuthenticated: found.TokenAuthenticated,
 			Addr: web.PeerAddr(r), Unrestricted: isUnrestricted(c, r),
 		}
 		ctx, cancel := found.Bound(context.WithValue(r.Context(), callerKey{}, caller))

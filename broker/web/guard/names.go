@@ -31,7 +31,7 @@ func (g Guard) CheckNames(r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	by := g.logins.Actor(r, cmp.Or(found.User, AnonymousUser))
+	by := g.logins.Actor(r, cmp.Or(found.User, AnonymousUser), found.Groups)
 	if !node.Authorizer.Decide(by.Subject(), acl.Describe.OnCluster()).Allowed {
 		return fmt.Errorf("%s needs the DESCRIBE permission on the cluster", by.Principal)
 	}

@@ -66,6 +66,13 @@ func TestSessions_WorkBehindAProxyWithItsOwnLogin(t *testing.T) {
 	p.expect(t, "GET /session", "401", basic("alice", "wrong")) // a script checks its password
 }
 
+func TestSessions_LeaveTheLogoutToAProxyThatBringsTheLogin(t *testing.T) {
+	const alice = `200 {"user":"alice","login_required":true,"methods":["password"]`
+	p := newPort(t, withSASL+"sluice.admin.logout.url=/oauth2/sign_out")
+	p.expect(t, "GET /session", alice+`,"proxy":{"logout_url":"/oauth2/sign_out"}}`, basic("alice", "hunter2"))
+	p.expect(t, "GET /session", alice+"}", p.logIn(t), basic("proxy", "other"))
+}
+
 func TestSessions_OfNodesOnOneHostAreSeparate(t *testing.T) {
 	jar, _ := cookiejar.New(nil)
 	ports := map[string]*port{"/": newPort(t, withSASL), "/a/": newPort(t, withSASL), "/b/": newPort(t, withSASL)}

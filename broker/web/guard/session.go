@@ -14,10 +14,16 @@ type sessionState struct {
 	User          string   `json:"user"`           // empty without a login
 	LoginRequired bool     `json:"login_required"` // anonymous callers are refused
 	Methods       []string `json:"methods"`        // never nil
+	// Proxy is set if the login is not the node's to end or to renew, because a header brings it.
+	Proxy *proxyState `json:"proxy,omitempty"`
 }
 
-// A sessionAction returns the user who is logged in afterwards.
-type sessionAction func(http.ResponseWriter, *http.Request) (user string, err error)
+type proxyState struct {
+	LogoutURL string `json:"logout_url"` // empty if none is configured
+}
+
+// A sessionAction returns the part of the state that says who is logged in afterwards.
+type sessionAction func(http.ResponseWriter, *http.Request) (sessionState, error)
 
 // MountSessions adds the routes with which a browser logs in and out.
 func (g Guard) MountSessions(handle func(pattern string, h http.Handler)) {
@@ -48,29 +54,34 @@ func (g Guard) runSessionAction(act sessionAction, w http.ResponseWriter, r *htt
 	if g.isOpen(c, r) {
 		return sessionState{Methods: []string{}}, nil
 	}
-	user, err := act(w, r)
-	return sessionState{User: user, LoginRequired: g.admitAnonymous(c, r) != nil, Methods: g.logins.Methods()}, err
+	state, err := act(w, r)
+	state.LoginRequired, state.Methods = g.admitAnonymous(c, r) != nil, g.logins.Methods()
+	return state, err
 }
 
-func (g Guard) currentUser(_ http.ResponseWriter, r *http.Request) (string, error) {
+func (g Guard) currentUser(_ http.ResponseWriter, r *http.Request) (sessionState, error) {
 	found, err := g.logins.Identify(r)
 	if web.FromBrowser(r) && errors.Is(err, login.ErrInvalid) {
-		return "", nil // the Authorization header is a proxy's: let the console show its login form
+		return sessionState{}, nil // the Authorization header is a proxy's: let the console show its login form
 	}
-	return found.User, err
+	state := sessionState{User: found.User}
+	if found.User != "" && !found.HasSession() && r.Header.Get("Authorization") != "" {
+		state.Proxy = &proxyState{LogoutURL: g.options.Config().AdminLogoutURL()}
+	}
+	return state, err
 }
 
-func (g Guard) logIn(w http.ResponseWriter, r *http.Request) (string, error) {
+func (g Guard) logIn(w http.ResponseWriter, r *http.Request) (sessionState, error) {
 	var given login.Credentials
 	body, err := web.ReadJSON(r)
 	if err != nil || json.Unmarshal(body, &given) != nil {
-		return "", web.Errorf(http.StatusBadRequest, `want {"user": "...", "password": "..."} or {"token": "..."}`)
+		return sessionState{}, web.Errorf(http.StatusBadRequest, `want {"user": "...", "password": "..."} or {"token": "..."}`)
 	}
 	found, err := g.logins.StartSession(w, r, given)
-	return found.User, err
+	return sessionState{User: found.User}, err
 }
 
-func (g Guard) logOut(w http.ResponseWriter, r *http.Request) (string, error) {
+func (g Guard) logOut(w http.ResponseWriter, r *http.Request) (sessionState, error) {
 	g.logins.EndSession(w, r)
-	return "", nil
+	return sessionState{}, nil
 }

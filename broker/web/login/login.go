@@ -76,6 +76,9 @@ type Login struct {
 	session context.Context // ends with the browser session; nil for other logins
 }
 
+// HasSession reports whether the login is that of a cookie, and so ends with EndSession.
+func (l Login) HasSession() bool { return l.session != nil }
+
 // Bound returns a context that ends when the login does, so that a stream cannot outlive it.
 func (l Login) Bound(parent context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(parent)
@@ -125,8 +128,10 @@ func (c *Checker) AdmitsAnonymous(chosen bool) bool {
 }
 
 // Actor returns the user behind a request, for the authorizer and the audit log.
-func (c *Checker) Actor(r *http.Request, user string) audit.Actor {
-	return audit.Actor{Principal: acl.UserNamed(user), Host: web.PeerAddr(r), Listener: c.options.Port, Request: r.Method + " " + r.URL.Path}
+func (c *Checker) Actor(r *http.Request, user string, groups *acl.Groups) audit.Actor {
+	return audit.Actor{
+		Principal: acl.UserNamed(user), Groups: groups, Host: web.PeerAddr(r), Listener: c.options.Port, Request: r.Method + " " + r.URL.Path,
+	}
 }
 
 // Identify checks the credentials of a request. If it has none, the result is the zero Login.
@@ -187,7 +192,7 @@ func (c *Checker) check(r *http.Request, mechanism string, verify func(*authn.Au
 	if err == nil {
 		return Login{Login: found}, nil
 	}
-	authenticator.LogFailure(c.Actor(r, found.User), mechanism, err)
+	authenticator.LogFailure(c.Actor(r, found.User, nil), mechanism, err)
 	authenticator.DelayFailure(r.Context(), c.options.Listener.Name)
 	if errors.Is(err, authn.ErrTokenEnded) { // the caller has proved that the token was its own
 		return Login{}, err

@@ -31,10 +31,11 @@ func ParsePrincipal(s string) (p Principal, ok bool) {
 
 func (p Principal) String() string { return p.Type + ":" + p.Name }
 
-// Subject is a principal connecting from an address.
+// Subject is a principal connecting from an address, with the groups of its login.
 type Subject struct {
 	Principal Principal
 	Host      netip.Addr // the zero value matches only bindings for any host
+	Groups    *Groups
 }
 
 // Action is an operation on a named resource.
@@ -78,6 +79,12 @@ func (b Binding) Compare(o Binding) int {
 func (b Binding) SameResource(o Binding) bool {
 	return b.Type == o.Type && b.Pattern == o.Pattern && b.Name == o.Name
 }
+
+// IsForGroup reports whether the binding's principal is a group of users.
+func (b Binding) IsForGroup() bool { return strings.HasPrefix(b.Principal, GroupType+":") }
+
+// DeniesGroup reports whether the binding is a DENY for a group of users.
+func (b Binding) DeniesGroup() bool { return b.Permission == Deny && b.IsForGroup() }
 
 // covers reports whether the binding's pattern matches a resource name.
 func (b Binding) covers(name string) bool {

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-var alice = Subject{UserNamed("alice"), netip.MustParseAddr("10.1.2.3")}
+var alice = Subject{Principal: UserNamed("alice"), Host: netip.MustParseAddr("10.1.2.3")}
 
 func indexOf(bindings ...Binding) *Index {
 	var x Index
@@ -60,21 +60,21 @@ func TestDecide_Hosts(t *testing.T) {
 		{"::/0", "10.1.2.3", false}, {"0.0.0.0/0", "::1", false}, {"localhost", "127.0.0.1", false}, {"10.0.0.0/33", "10.0.0.0", false},
 	} {
 		x := indexOf(Binding{Topic, Literal, "t", "User:*", c.pattern, All, Allow})
-		if got := new(Policy).Decide(x, Subject{alice.Principal, netip.MustParseAddr(c.client)}, Read.On(Topic, "t")); got.Allowed != c.want {
+		if got := new(Policy).Decide(x, Subject{Principal: alice.Principal, Host: netip.MustParseAddr(c.client)}, Read.On(Topic, "t")); got.Allowed != c.want {
 			t.Errorf("%s from %s: allowed = %v", c.pattern, c.client, got.Allowed)
 		}
 	}
 }
 
-// scan is the decision for alice without an index.
-func scan(bindings []Binding, a Action, byDefault bool) bool {
+// scan is the decision for alice, who is also the given principals, without an index.
+func scan(bindings []Binding, a Action, byDefault bool, also ...string) bool {
 	allowed := false
 	for _, b := range bindings {
 		if b.Type != a.Type || !b.covers(a.Name) {
 			continue
 		}
 		byDefault = false
-		if b.Principal != "User:alice" && b.Principal != "User:*" || b.Host == "10.9.9.9" {
+		if b.Principal != "User:alice" && b.Principal != "User:*" && !slices.Contains(also, b.Principal) || b.Host == "10.9.9.9" {
 			continue
 		}
 		named := b.Operation == All || b.Operation == a.Operation
@@ -153,7 +153,7 @@ func BenchmarkDecide_10000ACLs(b *testing.B) {
 	}
 	var p Policy
 	for b.Loop() {
-		if !p.Decide(&x, Subject{UserNamed("app-42"), alice.Host}, Write.On(Topic, "orders-52")).Allowed {
+		if !p.Decide(&x, Subject{Principal: UserNamed("app-42"), Host: alice.Host}, Write.On(Topic, "orders-52")).Allowed {
 			b.Fatal("denied")
 		}
 	}

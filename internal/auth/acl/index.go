@@ -9,10 +9,32 @@ import (
 // lookup takes time in proportion to the length of those names, not to the number of bindings. The
 // zero value is empty.
 type Index struct {
-	literal, prefixed [User + 1]*trie[*byPrincipal] // by resource type, then name
+	literal, prefixed [User + 1]*trie[*patternRules] // by resource type, then name
 }
 
-// byPrincipal holds the rules of one resource pattern, by the principal's name.
+// patternRules holds the rules of one resource pattern, which has at least one.
+type patternRules struct {
+	groups, others *byPrincipal // by whether the principal's type is GroupType
+	groupCount     int          // of the names in groups
+}
+
+// holding returns the field with the rules for principals of a type.
+func (p *patternRules) holding(principalType string) **byPrincipal {
+	if principalType == GroupType {
+		return &p.groups
+	}
+	return &p.others
+}
+
+// of returns the rules for a principal, and for those of other types that share its name and field.
+func (p *patternRules) of(principal Principal) []*rule {
+	if p == nil {
+		return nil
+	}
+	return rulesOf(*p.holding(principal.Type), principal.Name)
+}
+
+// byPrincipal holds rules by the principal's name.
 type byPrincipal = trie[*[]*rule]
 
 // A rule is a parsed Binding.
@@ -47,7 +69,7 @@ func (x Index) Contains(b Binding) bool {
 		return false
 	}
 	principal, _ := ParsePrincipal(b.Principal)
-	_, found := slices.BinarySearchFunc(rulesOf(valueAt(*root, b.Name), principal.Name), b, (*rule).Compare)
+	_, found := slices.BinarySearchFunc(valueAt(*root, b.Name).of(principal), b, (*rule).Compare)
 	return found
 }
 
@@ -58,19 +80,31 @@ func (x Index) update(b Binding, edit func(rules []*rule, at int, found bool) []
 		return x
 	}
 	principal, _ := ParsePrincipal(b.Principal)
-	principals := valueAt(*root, b.Name)
-	rules := slices.Clone(rulesOf(principals, principal.Name))
-	at, found := slices.BinarySearchFunc(rules, b, (*rule).Compare)
+	pattern := new(patternRules)
+	if old := valueAt(*root, b.Name); old != nil {
+		*pattern = *old
+	}
+	before := pattern.of(principal)
+	at, found := slices.BinarySearchFunc(before, b, (*rule).Compare)
+	rules := edit(slices.Clone(before), at, found)
 	var value *[]*rule
-	if rules = edit(rules, at, found); len(rules) > 0 {
+	if len(rules) > 0 {
 		value = &rules
 	}
-	*root = withValue(*root, b.Name, withValue(principals, principal.Name, value))
+	principals := pattern.holding(principal.Type)
+	*principals = withValue(*principals, principal.Name, value)
+	if principal.Type == GroupType {
+		pattern.groupCount += min(len(rules), 1) - min(len(before), 1)
+	}
+	if *pattern == (patternRules{}) {
+		pattern = nil
+	}
+	*root = withValue(*root, b.Name, pattern)
 	return x
 }
 
 // root returns the field of x that holds b, or nil if b's resource type is unknown.
-func (x *Index) root(b Binding) **trie[*byPrincipal] {
+func (x *Index) root(b Binding) **trie[*patternRules] {
 	switch {
 	case !b.Type.Known():
 		return nil
@@ -91,13 +125,14 @@ func rulesOf(principals *byPrincipal, name string) []*rule {
 type search struct {
 	Subject
 	operation   Operation
+	selections  Selections
 	covered     bool // the resource has bindings, for any principal
 	allow, deny *Binding
 }
 
-func newSearch(s Subject, op Operation) search {
+func (p *Policy) newSearch(s Subject, op Operation) search {
 	s.Host = s.Host.Unmap().WithZone("")
-	return search{Subject: s, operation: op}
+	return search{Subject: s, operation: op, selections: p.Selections}
 }
 
 // visitPatterns visits the wildcard and the prefixes that match a name, least specific first.
@@ -107,22 +142,35 @@ func (s *search) visitPatterns(x *Index, t ResourceType, name string) {
 }
 
 // visit considers the rules of one resource pattern. Later matches replace earlier ones.
-func (s *search) visit(principals *byPrincipal) {
-	if principals == nil {
+func (s *search) visit(pattern *patternRules) {
+	if pattern == nil {
 		return
 	}
 	s.covered = true
-	for _, p := range [...]Principal{UserNamed(Wildcard), s.Principal} {
-		for _, r := range rulesOf(principals, p.Name) {
-			if r.principal.Type != p.Type || r.Host != Wildcard && !r.hosts.Contains(s.Host) {
-				continue
-			}
-			named := r.Operation == s.operation || r.Operation == All
-			if r.Permission == Allow && (named || r.Operation.Implies(s.operation)) {
-				s.allow = &r.Binding
-			} else if named {
-				s.deny = &r.Binding
-			}
+	s.visitPrincipal(pattern, UserNamed(Wildcard))
+	if s.Groups != nil {
+		s.visitGroups(pattern)
+	}
+	s.visitPrincipal(pattern, s.Principal)
+}
+
+func (s *search) visitPrincipal(pattern *patternRules, p Principal) {
+	for _, r := range pattern.of(p) {
+		if r.principal.Type == p.Type {
+			s.consider(r)
 		}
+	}
+}
+
+// consider applies a rule whose principal and resource match.
+func (s *search) consider(r *rule) {
+	if r.Host != Wildcard && !r.hosts.Contains(s.Host) {
+		return
+	}
+	named := r.Operation == s.operation || r.Operation == All
+	if r.Permission == Allow && (named || r.Operation.Implies(s.operation)) {
+		s.allow = &r.Binding
+	} else if named {
+		s.deny = &r.Binding
 	}
 }

@@ -10,6 +10,8 @@ import (
 type Policy struct {
 	SuperUsers   []Principal // super.users
 	AllowIfNoACL bool        // allow.everyone.if.no.acl.found
+
+	Selections Selections `json:"-"` // makes decisions about groups faster; may be nil
 }
 
 // ParseSuperUsers parses super.users. Semicolons separate the principals, because distinguished
@@ -70,7 +72,7 @@ func (p *Policy) Decide(x *Index, subject Subject, a Action) Decision {
 	if !a.Type.Known() {
 		return Decision{Reason: NoMatch}
 	}
-	s := newSearch(subject, a.Operation)
+	s := p.newSearch(subject, a.Operation)
 	s.visitPatterns(x, a.Type, a.Name)
 	s.visit(valueAt(x.literal[a.Type], a.Name))
 	switch {
@@ -90,9 +92,9 @@ const probeTopic = "hardcode"
 // MayWriteSomeTopic reports whether a subject has WRITE on at least one possible topic, which
 // entitles it to a producer ID (KIP-679). It may visit every topic pattern.
 func (p *Policy) MayWriteSomeTopic(x *Index, subject Subject) bool {
-	grants := func(principals *byPrincipal) bool {
-		s := newSearch(subject, Write)
-		if s.visit(principals); s.allow == nil {
+	grants := func(pattern *patternRules) bool {
+		s := p.newSearch(subject, Write)
+		if s.visit(pattern); s.allow == nil {
 			return false
 		}
 		s.visitPatterns(x, Topic, s.allow.Name)

@@ -27,7 +27,9 @@ type Node struct {
 	Producers *Producers `json:"producers,omitempty"`
 	// SkippedConfigs is nil if every stored config is valid in the node's release of Kafka.
 	SkippedConfigs *SkippedConfigs `json:"skippedConfigs,omitempty"`
-	SlowDisks      []SlowDisk      `json:"slowDisks,omitempty"`
+	// IdleGroupDenials counts the DENY ACLs for groups of users, if the broker gives no login any groups.
+	IdleGroupDenials int        `json:"idleGroupDenials,omitempty"`
+	SlowDisks        []SlowDisk `json:"slowDisks,omitempty"`
 	// HandedOver says which disk has made the broker leave partitions. It is empty once it has returned.
 	HandedOver string `json:"handedOver,omitempty"`
 }

@@ -3,10 +3,11 @@
 // Invariants: a signed token's claims are read only after its signature is verified, and only
 // asymmetric algorithms are accepted. No error contains the token.
 //
-// Concurrency: a Validator is immutable, and a KeySet is safe for concurrent use.
+// Concurrency: a Validator and a KeySet are safe for concurrent use. A Validator's settings must not change.
 package bearer
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"errors"
@@ -19,6 +20,7 @@ import (
 	"github.com/go-jose/go-jose/v4/json" // unlike encoding/json, case-sensitive and strict on duplicates
 	"github.com/go-jose/go-jose/v4/jwt"
 
+	"sluice/internal/auth/acl"
 	"sluice/internal/auth/oauth"
 )
 
@@ -36,34 +38,66 @@ type Validator struct {
 
 	Audiences, Scopes                []string
 	Issuer, SubjectClaim, ScopeClaim string
+	GroupsClaim                      string // if empty, no token has groups
 	Skew                             time.Duration
+
+	verified verifiedTokens
 }
 
-// Validate returns the token's subject and its remaining lifetime, which is positive.
-func (v *Validator) Validate(ctx context.Context, token string, now time.Time) (subject string, lifetime time.Duration, err error) {
-	payload, err := v.payload(ctx, token)
+// Holder is whom a token stands for.
+type Holder struct {
+	Subject  string
+	Groups   *acl.Groups
+	Lifetime time.Duration // what remains of it; positive
+}
+
+// Validate returns the token's holder. With an error it returns at most the subject, for the log.
+func (v *Validator) Validate(ctx context.Context, token string, now time.Time) (Holder, error) {
+	c, err := v.readCached(ctx, token)
 	if err != nil {
-		return "", 0, err
+		return Holder{}, err
 	}
-	var claims jwt.Claims
-	var all map[string]any
-	if json.Unmarshal(payload, &claims) != nil || json.Unmarshal(payload, &all) != nil {
-		return "", 0, errors.New("the token's claims are malformed")
+	if err := cmp.Or(v.checkClaims(c.claims, now), c.refusal); err != nil {
+		return Holder{Subject: c.subject}, err
 	}
-	subject, _ = all[v.SubjectClaim].(string)
-	if subject = strings.TrimSpace(subject); subject == "" {
-		return "", 0, fmt.Errorf("the token has no %s claim", v.SubjectClaim)
-	}
-	if err := v.checkClaims(claims, now); err != nil {
-		return subject, 0, err
-	}
-	if slices.ContainsFunc(v.Scopes, func(scope string) bool { return !hasScope(all[v.ScopeClaim], scope) }) {
-		return subject, 0, ErrScope
-	}
-	if lifetime = claims.Expiry.Time().Sub(now); lifetime <= 0 {
+	lifetime := c.claims.Expiry.Time().Sub(now)
+	if lifetime <= 0 {
 		lifetime += v.Skew
 	}
-	return subject, lifetime, nil
+	return Holder{c.subject, c.groups, lifetime}, nil
+}
+
+// content is what a token with a valid signature says. It does not depend on the time.
+type content struct {
+	claims  jwt.Claims
+	subject string
+	groups  *acl.Groups
+	refusal error // of its scopes or groups
+}
+
+func (v *Validator) read(ctx context.Context, token string) (*content, error) {
+	payload, err := v.payload(ctx, token)
+	if err != nil {
+		return nil, err
+	}
+	c := new(content)
+	var all map[string]any
+	if json.Unmarshal(payload, &c.claims) != nil || json.Unmarshal(payload, &all) != nil {
+		return nil, errors.New("the token's claims are malformed")
+	}
+	subject, _ := all[v.SubjectClaim].(string)
+	c.subject = strings.TrimSpace(subject)
+	if c.subject == "" {
+		return nil, fmt.Errorf("the token has no %s claim", v.SubjectClaim)
+	}
+	c.groups, err = groupsIn(all, v.GroupsClaim)
+	if err != nil {
+		c.refusal = fmt.Errorf("the token's %s claim: %w", v.GroupsClaim, err)
+	}
+	if slices.ContainsFunc(v.Scopes, func(scope string) bool { return !hasScope(all[v.ScopeClaim], scope) }) {
+		c.refusal = ErrScope
+	}
+	return c, nil
 }
 
 func (v *Validator) checkClaims(c jwt.Claims, now time.Time) error {

@@ -16,6 +16,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"sluice/broker/service"
+	"sluice/internal/auth/acl"
 	"sluice/internal/auth/oauth"
 	"sluice/internal/auth/oauth/oauthtest"
 	"sluice/internal/clock"
@@ -35,9 +36,9 @@ func newValidator(t testing.TB, url string, c clock.Clock) *Validator {
 // expect checks that a token of alice fails with the given text or, if that is empty, passes.
 func expect(t *testing.T, v *Validator, token, want string) {
 	t.Helper()
-	subject, lifetime, err := v.Validate(t.Context(), token, time.Now())
-	if want == "" && (err != nil || subject != "alice" || lifetime <= 0) || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
-		t.Errorf("got %q, %v, %v; want error %q", subject, lifetime, err, want)
+	h, err := v.Validate(t.Context(), token, time.Now())
+	if want == "" && (err != nil || h.Subject != "alice" || h.Lifetime <= 0) || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
+		t.Errorf("got %v, %v; want error %q", h, err, want)
 	}
 }
 
@@ -64,6 +65,61 @@ func TestValidate_Claims(t *testing.T) {
 	}
 	v.SubjectClaim = "name"
 	expect(t, v, p.Token("42", claims{"name": "alice"}), "")
+}
+
+func TestValidate_Groups(t *testing.T) {
+	p := oauthtest.Start(t, time.Hour)
+	v := newValidator(t, p.JWKSURL, clock.System())
+	many := make([]string, acl.MaxGroups+1)
+	for i := range many {
+		many[i] = fmt.Sprint(i)
+	}
+	for _, c := range []struct {
+		claim  string
+		claims claims
+		want   string
+	}{
+		{"", claims{"groups": 1, "": []string{"a"}}, "[] <nil>"},
+		{"groups", nil, "[] <nil>"},
+		{"groups", claims{"groups": []string{}}, "[] <nil>"},
+		{"groups", claims{"groups": []string{"b", "", "/a/x", "b"}}, `["/a/x" "b"] <nil>`},
+		{"groups", claims{"groups": "Domain Users"}, `["Domain Users"] <nil>`},
+		{"realm_access.roles", claims{"realm_access": claims{"roles": []string{"a"}}}, `["a"] <nil>`},
+		{"realm_access.roles", nil, "[] <nil>"},
+		{"resource_access.my.app.roles", claims{"resource_access": claims{"my.app": claims{"roles": "a"}}}, `["a"] <nil>`},
+		{"https://example.com/groups", claims{"https://example.com/groups": []string{"a"}}, `["a"] <nil>`},
+		{"roles", claims{"roles": "a", "hasgroups": true, "_claim_names": claims{"groups": "src1"}}, `["a"] <nil>`},
+		{"groups", claims{"groups": many[1:]}, `"999"] <nil>`},
+		{"groups", claims{"groups": many}, "1001 groups, and the limit is 1000"},
+		{"groups", claims{"groups": []any{"a", 1}}, "want a string or a list"},
+		{"groups", claims{"groups": claims{"a": true}}, "want a string or a list"},
+		{"groups", claims{"groups": "a\x00b"}, "NUL"},
+		{"realm_access.roles", claims{"realm_access": []string{"a"}}, "realm_access is not an object"},
+		{"groups", claims{"_claim_names": claims{"groups": "src1"}}, "has left the groups out"},
+		{"groups", claims{"hasgroups": true}, "has left the groups out"},
+	} {
+		v.GroupsClaim = c.claim
+		h, err := v.Validate(t.Context(), p.Token("alice", c.claims), time.Now())
+		if got := fmt.Sprintf("%q %v", h.Groups.Names(), err); !strings.Contains(got, c.want) {
+			t.Errorf("%s of %.100v: got %.200s, want %s", c.claim, c.claims, got, c.want)
+		}
+	}
+}
+
+func TestValidate_ReadsATokenOnceWhileItAndItsKeyLast(t *testing.T) {
+	p := oauthtest.Start(t, time.Hour)
+	v, token := newValidator(t, p.JWKSURL, clock.System()), p.Token("alice", claims{"groups": "ops"})
+	v.GroupsClaim = "groups"
+	first, _ := v.Validate(t.Context(), token, time.Now())
+	if again, err := v.Validate(t.Context(), token, time.Now()); err != nil || again.Groups == nil || again.Groups != first.Groups {
+		t.Errorf("got %v, then %v, %v", first, again, err)
+	}
+	if _, err := v.Validate(t.Context(), token, time.Now().Add(3*time.Hour)); !strings.Contains(fmt.Sprint(err), "expired") {
+		t.Errorf("after its expiry: %v", err)
+	}
+	p.Rotate()
+	expect(t, v, p.Token("alice", nil), "")
+	expect(t, v, token, "has no key")
 }
 
 func TestValidate_Signatures(t *testing.T) {
@@ -112,7 +168,7 @@ func TestBeforeWait_PrecedesOnlyARequestForKeys(t *testing.T) {
 		}
 	})
 	for want := range 2 {
-		if _, _, err := v.Validate(ctx, p.Token("alice", nil), time.Now()); err != nil || releases != want {
+		if _, err := v.Validate(ctx, p.Token("alice", nil), time.Now()); err != nil || releases != want {
 			t.Errorf("%d releases, want %d: %v", releases, want, err)
 		}
 		p.Rotate()
@@ -224,9 +280,9 @@ func FuzzValidate(f *testing.F) {
 		if _, err := v.payload(t.Context(), token); err == nil {
 			t.Fatal("accepted a forged signature")
 		}
-		unsecured := Validator{Unsecured: true, SubjectClaim: "sub", ScopeClaim: "scope", Scopes: []string{"a"}}
-		if subject, lifetime, err := unsecured.Validate(t.Context(), token, time.Now()); err == nil && (subject == "" || lifetime <= 0) {
-			t.Fatal(subject, lifetime)
+		unsecured := Validator{Unsecured: true, SubjectClaim: "sub", ScopeClaim: "scope", Scopes: []string{"a"}, GroupsClaim: "a.b"}
+		if h, err := unsecured.Validate(t.Context(), token, time.Now()); err == nil && (h.Subject == "" || h.Lifetime <= 0) {
+			t.Fatal(h)
 		}
 		_, _, _ = parseKeySet([]byte(payload))
 	})

@@ -24,7 +24,8 @@ func NewACLCommand() *cobra.Command {
 		Short: "Allow, deny, list and check access to topics, groups and the cluster",
 		Long: `Allow, deny, list and check access to topics, groups and the cluster.
 
-PRINCIPAL is a user name, User:NAME, or * for all users. OPERATIONS is a comma-separated list of:
+PRINCIPAL is a user name, User:NAME, * for all users, or Group:NAME for those whose OAuth token lists that group.
+OPERATIONS is a comma-separated list of:
   read, write, create, delete, alter, describe, describe-configs, alter-configs, cluster-action,
   idempotent-write, create-tokens, describe-tokens, two-phase-commit, all
   produce   write on the named topics and transactional IDs

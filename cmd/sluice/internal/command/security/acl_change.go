@@ -47,11 +47,12 @@ func newAllowCommand() *cobra.Command {
 func newDenyCommand() *cobra.Command {
 	ch := change{deny: true}
 	return ch.addTo(&cobra.Command{
-		Use:     "deny PRINCIPAL OPERATIONS",
-		Short:   "Deny operations on resources, overriding any ACL that allows them",
-		Example: `  sluice acl deny bob all --topic billing.cards`,
-		Args:    exit.Args(cobra.ExactArgs(2)),
-		RunE:    ch.add,
+		Use:   "deny PRINCIPAL OPERATIONS",
+		Short: "Deny operations on resources, overriding any ACL that allows them",
+		Example: `  sluice acl deny bob all --topic billing.cards
+  sluice acl deny Group:contractors all --topic payroll`,
+		Args: exit.Args(cobra.ExactArgs(2)),
+		RunE: ch.add,
 	})
 }
 
@@ -99,6 +100,9 @@ func (ch *change) add(cmd *cobra.Command, args []string) error {
 		return ch.report(cmd, "would add", bindings)
 	}
 	return ch.connect(cmd, func(ctx context.Context, c *connect.Client) error {
+		if err := access.CheckGroupDenials(ctx, c.Client, bindings); err != nil {
+			return err
+		}
 		created, err := access.CreateACLs(ctx, c, bindings)
 		return errors.Join(ACLFailure(c, err), ch.report(cmd, "added", created))
 	})

@@ -38,7 +38,8 @@ type decision struct {
 
 type check struct {
 	options
-	host string
+	host     string
+	memberOf []string
 }
 
 func newCheckCommand() *cobra.Command {
@@ -50,11 +51,13 @@ func newCheckCommand() *cobra.Command {
 
 It reads the ACLs and one broker's authorizer settings, which needs DESCRIBE and DESCRIBE_CONFIGS on the cluster.`,
 		Example: `  sluice acl check alice write --topic orders
-  sluice acl check bob consume --topic orders --group billing --host 10.1.2.3`,
+  sluice acl check bob consume --topic orders --group billing --host 10.1.2.3
+  sluice acl check carol read --topic payroll --member-of finance --member-of contractors`,
 		Args: exit.Args(cobra.ExactArgs(2)),
 		RunE: ch.run,
 	}
 	cmd.Flags().StringVar(&ch.host, "host", "", "the IP `ADDRESS` that the principal connects from")
+	cmd.Flags().StringArrayVar(&ch.memberOf, "member-of", nil, "a `GROUP` that the user's OAuth token lists; repeatable")
 	return ch.addTo(cmd)
 }
 
@@ -67,6 +70,16 @@ func (ch *check) run(cmd *cobra.Command, args []string) error {
 	subject.Principal, err = parsePrincipal(args[0])
 	if err != nil {
 		return err
+	}
+	if subject.Principal.Type == acl.GroupType { // stands for a member, whom Group:* matches too
+		ch.memberOf = append(ch.memberOf, subject.Principal.Name)
+	}
+	for i, name := range ch.memberOf {
+		ch.memberOf[i] = strings.TrimPrefix(name, acl.GroupType+":")
+	}
+	subject.Groups, err = acl.NewGroups(ch.memberOf...)
+	if err != nil {
+		return exit.Usagef("--member-of: %w", err)
 	}
 	subject.Host, err = netip.ParseAddr(ch.host)
 	if err != nil && ch.host != "" {
@@ -107,6 +120,9 @@ func (ch *check) decider(ctx context.Context, c *connect.Client, s acl.Subject, 
 	}
 	if !s.Host.IsValid() && slices.ContainsFunc(bindings, func(b acl.Binding) bool { return b.Host != acl.Wildcard }) {
 		v.Notes = append(v.Notes, "some ACLs apply only to certain hosts; pass --host to include them")
+	}
+	if s.Groups == nil && slices.ContainsFunc(bindings, acl.Binding.IsForGroup) {
+		v.Notes = append(v.Notes, "some ACLs apply to groups of users; pass --member-of to include them")
 	}
 	policy, err := readPolicy(ctx, c)
 	if err != nil {

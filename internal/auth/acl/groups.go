@@ -1,0 +1,80 @@
+package acl
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// GroupType is the type of a principal that stands for the members of a group of users.
+const GroupType = "Group"
+
+// GroupsClaimConfig is the broker config without which no login has groups.
+const GroupsClaimConfig = "sluice.oauthbearer.groups.claim.name"
+
+// MaxGroups is the number of groups that one login may have.
+const MaxGroups = 1000
+
+// separator joins the names of groups in a forwarded request.
+const separator = "\x00"
+
+// Groups are the groups of users that a login belongs to. The nil Groups has none, and any other has
+// at least one.
+type Groups struct {
+	names  map[string]struct{}
+	joined string            // the sorted names
+	digest [sha256.Size]byte // of joined
+}
+
+// NewGroups returns the groups with the given names. It ignores empty and repeated ones.
+func NewGroups(names ...string) (*Groups, error) {
+	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "" })
+	if slices.ContainsFunc(names, func(name string) bool { return strings.Contains(name, separator) }) {
+		return nil, errors.New("the name of a group has a NUL character") // it would be forwarded as two
+	}
+	slices.Sort(names)
+	return parseGroups(strings.Join(slices.Compact(names), separator))
+}
+
+func parseGroups(joined string) (*Groups, error) {
+	if joined == "" {
+		return nil, nil
+	}
+	n := strings.Count(joined, separator) + 1
+	if n > MaxGroups {
+		return nil, fmt.Errorf("there are %d groups, and the limit is %d", n, MaxGroups)
+	}
+	g := &Groups{names: make(map[string]struct{}, n), joined: joined, digest: sha256.Sum256([]byte(joined))}
+	for name := range strings.SplitSeq(joined, separator) {
+		g.names[name] = struct{}{}
+	}
+	return g, nil
+}
+
+// Names returns the names, sorted.
+func (g *Groups) Names() []string {
+	if g == nil {
+		return nil
+	}
+	return slices.Sorted(maps.Keys(g.names))
+}
+
+// Digest is equal for the same groups, and zero for none. It suits only a hint that they have changed.
+func (g *Groups) Digest() uint32 {
+	if g == nil {
+		return 0
+	}
+	return binary.BigEndian.Uint32(g.digest[:])
+}
+
+// GoString keeps the address out of a key that %#v makes: other groups may get that address later.
+func (g *Groups) GoString() string {
+	if g == nil {
+		return "nil"
+	}
+	return fmt.Sprintf("%x", g.digest)
+}
