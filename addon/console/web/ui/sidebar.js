@@ -1,9 +1,8 @@
 // The navigation, with the theme switch and the current user.
 
-import { request } from '../lib/api.js'
 import { find, h } from '../lib/dom.js'
 import { icon } from './icons.js'
-import { loginPage, logo } from './login.js'
+import { loginPage, logo, logoutButton } from './login.js'
 import { badge, button, href, muted, row } from './widgets.js'
 
 /** @import { Route } from '../routes.js' */
@@ -33,7 +32,7 @@ export function sidebar(routes, current, settings, session) {
     r.icon && icon(r.icon), r.title)
   const sections = [...Map.groupBy(routes.filter((r) => !r.parent), (r) => r.section)]
   const account = session.user
-    ? button('Log out', () => request('DELETE', 'session').finally(() => location.reload()), 'small')
+    ? logoutButton(session)
     : session.methods.length > 0 && button('Log in', () => find('#app').replaceChildren(loginPage(session)), 'small')
   return h('header.sidebar', {},
     button('Skip to content', () => find('main').focus(), 'skip'),
