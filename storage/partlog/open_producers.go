@@ -22,9 +22,9 @@ func (l *Log) loadProducersBefore(base int64) (*resumption, error) {
 	r := &resumption{log: l, at: noResumption}
 	for _, at := range slices.Backward(slices.Clone(l.snapshots.Offsets())) {
 		switch {
-		case (at > l.start.Load() || l.precedesAll(at)) && at <= base:
+		case l.continues(at) && at <= base:
 			continue
-		case at > l.start.Load() && at <= l.recoveryPoint.Load() && r.at == noResumption:
+		case l.continues(at) && at <= l.recoveryPoint.Load() && r.at == noResumption:
 			r.at = at
 			continue
 		}
@@ -35,11 +35,12 @@ func (l *Log) loadProducersBefore(base int64) (*resumption, error) {
 	return r, l.loadProducersLocked(base)
 }
 
-// precedesAll reports whether a snapshot is at the base of the first segment. It is all that remains of
-// the deleted records, whose producers may still retry them.
-func (l *Log) precedesAll(snapshot int64) bool {
-	return snapshot > 0 && snapshot == l.list()[0].BaseOffset()
-}
+// firstStored returns the offset from which the segments have the batches. It is below the log's start
+// until the deleted records have left the disk. Their producers may still retry them, so they count.
+func (l *Log) firstStored() int64 { return min(l.start.Load(), l.list()[0].BaseOffset()) }
+
+// continues reports whether the segments have all batches after a producer snapshot.
+func (l *Log) continues(snapshot int64) bool { return snapshot > 0 && snapshot >= l.firstStored() }
 
 // after replaces the replayed state by the snapshot, if that follows a batch.
 func (r *resumption) after(header record.Batch) error {

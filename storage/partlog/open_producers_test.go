@@ -17,7 +17,7 @@ func TestRecovery_ResumesFromTheLastFlushedSnapshot(t *testing.T) {
 		"before later records":      {recoveryPoint: 2, wantSnapshots: "[2]", wantExpired: true},
 		"the later of two":          {recoveryPoint: 3, wantSnapshots: "[3]", wantExpired: true},
 		"none of unflushed records": {recoveryPoint: 1, wantSnapshots: "[]"},
-		"none at the log's start":   {2, func(r *rig) { r.o.LogStartOffset = 2 }, "[]", false},
+		"also at the log's start":   {2, func(r *rig) { r.o.LogStartOffset = 2 }, "[2]", true},
 		"none that is damaged":      {2, func(r *rig) { r.edit(2, segment.SnapshotSuffix, withGarbage) }, "[]", false},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -260,16 +260,16 @@ func TestSnapshots_ThatAreRemoved(t *testing.T) {
 	}
 	r := newRig(t, 2, 3).deleteBelow(3).withSnapshots(1, 2, 3)
 	r.must(r.TruncateTo(4))
-	expect(t, "up to the log start offset, by a truncation", r.snapshots.Offsets(), "[2]")
+	expect(t, "below the first segment, by a truncation", r.snapshots.Offsets(), "[2 3]")
 	r = newRig(t, 2, 3).deleteBelow(3).withSnapshots(1, 2, 3)
-	expect(t, "up to the log start offset, by recovery", r.crashed(func() { r.o.LogStartOffset = 3 }).snapshots.Offsets(), "[2]")
+	expect(t, "below the first segment, by recovery", r.crashed(func() { r.o.LogStartOffset = 3 }).snapshots.Offsets(), "[2]")
 
 	r = configured(t, tiered, 2, 2).offloaded(2).withSnapshots(1, 2)
 	r.must(r.TruncateTo(3))
 	expect(t, "inside the remote part", r.snapshots.Offsets(), "[2]")
 }
 
-func TestTruncateTo_ReplaysOnlyTheLog(t *testing.T) {
+func TestTruncateTo_ReplaysTheStoredRecordsBelowIt(t *testing.T) {
 	r := newRig(t)
 	r.transact(7)
 	r.transact(8)
@@ -278,7 +278,7 @@ func TestTruncateTo_ReplaysOnlyTheLog(t *testing.T) {
 	r.must(r.replayProducers(&table, 0, 1, 1000))
 	expect(t, "producers below offset 1", len(table.Active()), 1)
 	r.must(errors.Join(r.AdvanceLogStartOffset(1), r.TruncateTo(2)))
-	expect(t, "producers from offset 1 to 2", len(r.ActiveProducers(1000)), 1)
+	expect(t, "producers below offset 2, with the deleted one", len(r.ActiveProducers(1000)), 2)
 }
 
 func TestTruncate_Offsets(t *testing.T) {

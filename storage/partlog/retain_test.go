@@ -79,3 +79,20 @@ func TestRetain_KeepsTheProducersOfDeletedRecordsOverAPowerFailure(t *testing.T)
 	mustAppend(t, after, build(t, record.BuilderOptions{ProducerID: 7, BaseSequence: 1}, 10, 1000), 1000)
 	expect(t, "the log end offset after the next batch", after.LogEndOffset(), 2)
 }
+
+// The log's start has moved, and the segments below it are still there.
+func TestRetain_KeepsTheProducersOfRecordsThatAwaitDeletion(t *testing.T) {
+	for _, start := range []int64{1, 2} {
+		r := newRig(t)
+		batch := func() record.Batch { return build(t, record.BuilderOptions{ProducerID: 7}, 10, 1000) }
+		mustAppend(t, r.Log, batch(), 1000)
+		mustAppend(t, r.Log, build(t, record.BuilderOptions{ProducerID: 8}, 10, 1000), 1000)
+		r.roll()
+		mustAppend(t, r.Log, build(t, record.BuilderOptions{ProducerID: 9}, 10, 1000), 1000)
+
+		killed := r.mem.CrashClone(vfs.CrashConfig{ProcessOnly: true})
+		after := mustOpen(t, Options{FS: killed, Dir: "/t-0", NowMs: 1000, LogStartOffset: start, RecoveryPoint: 2})
+		mustAppend(t, after, batch(), 1000)
+		expect(t, "the log end offset after the retry", after.LogEndOffset(), 3)
+	}
+}

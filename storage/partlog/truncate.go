@@ -173,10 +173,8 @@ func (l *Log) emptyLocked(at starts) error {
 // rebuildProducersLocked rebuilds the producer state at offset from the latest usable snapshot and
 // later batches.
 func (l *Log) rebuildProducersLocked(offset int64) error {
-	start, local := l.logStart.Load(), l.start.Load()
 	for _, at := range slices.Clone(l.snapshots.Offsets()) {
-		// The snapshot at the end of a remote part stays: it stands for the offloaded records.
-		if at > offset || (at <= start || at < local) && !l.precedesAll(at) {
+		if at > offset || !l.continues(at) {
 			if err := l.snapshots.Remove(at); err != nil {
 				return err
 			}
@@ -198,7 +196,7 @@ func (l *Log) loadProducersLocked(offset int64) error {
 	}
 	from := rebuilt.EndOffset()
 	if !ok {
-		from = l.start.Load()
+		from = l.firstStored()
 	}
 	if err := l.replayProducers(rebuilt, from, offset, l.nowMs); err != nil {
 		return err

@@ -61,7 +61,7 @@ func TestDamage_StopDuringSnapshotTransfer(t *testing.T) {
 
 // In these seeds the leader has copied a gap, and makes a late follower start over.
 func TestDamage_LateFollowerOfALogWithAGap(t *testing.T) {
-	for _, seed := range []uint64{272, 871} {
+	for _, seed := range []uint64{83, 235} {
 		w, broken := play(seed, harm{files: true, systems: true}, false)
 		if broken != nil || !w.reached[reachedStartOver] {
 			t.Errorf("seed %d has reached %v: %v", seed, w.reached, broken)

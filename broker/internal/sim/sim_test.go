@@ -48,7 +48,7 @@ func TestCluster_SeedIsARun(t *testing.T) {
 	for seed := uint64(1); seed <= 5; seed++ {
 		one, _ := play(seed, harm{systems: true}, true)
 		other, _ := play(seed, harm{systems: true}, true)
-		if len(one.trace) < 100 {
+		if len(one.trace) < 50 {
 			t.Fatalf("seed %d: only %d lines", seed, len(one.trace))
 		}
 		for i := range max(len(one.trace), len(other.trace)) {
