@@ -37,3 +37,30 @@ func TestFetch_WaitsOnlyWhileRecordsCanCome(t *testing.T) {
 		})
 	}
 }
+
+// A consumer of committed records has sought to an offset inside an open transaction.
+func TestFetch_WaitsAboveTheLastStableOffset(t *testing.T) {
+	world(t, nil, func(w *partitionsWorld) {
+		w.create("t", 1)
+		r, err := w.set.Get("t", 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		o := sequenced(1, 0, 0)
+		o.Transactional = true
+		if _, err := r.Tiered().Log.AppendAsFollower(buildBatch(t, o, "a", "b"), nowMs()); err != nil {
+			t.Fatal(err)
+		}
+		w.elect("t", 0) // raises the high watermark
+		c := w.dial()
+		for offset, wantCode := range []int16{0, 0, 0, kerr.OffsetOutOfRange.Code} {
+			q := fetchRequest(12, "t", uuid.UUID{}, int64(offset))
+			q.MaxWaitMillis, q.IsolationLevel = 500, 1
+			sentMs := nowMs()
+			code := ask[*kmsg.FetchResponse](c, q).Topics[0].Partitions[0].ErrorCode
+			if waited := nowMs() > sentMs; waited != (wantCode == 0) || code != wantCode {
+				t.Errorf("at %d: waited %t, error %d", offset, waited, code)
+			}
+		}
+	})
+}

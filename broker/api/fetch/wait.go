@@ -109,10 +109,10 @@ func (f *fetchCall) refresh(w *watchedPart) (now bool) {
 	waiting.Follower = f.followerAt(w.fetchOffset, record.NoOffset)
 	end, err := w.replica.Readable(waiting)
 	switch {
-	case err != nil || w.fetchOffset > end:
+	case err != nil || w.fetchOffset > end && w.beyondLog(waiting):
 		// The leader has changed or the log has shrunk, for example. The final read tells the client.
 		return true
-	case w.fetchOffset == end:
+	case w.fetchOffset >= end:
 		w.available = 0
 		return false
 	case f.minBytes <= 1:
@@ -137,6 +137,14 @@ func (f *fetchCall) refresh(w *watchedPart) (now bool) {
 	defer last.Close()
 	w.available = min(max(slice.Bytes, 0), w.maxBytes)
 	return slice.File != nil && last.File != nil && slice.File.Name() != last.File.Name()
+}
+
+// beyondLog reports whether the fetch offset is out of range. One that is only above the last stable
+// offset, or above a new leader's high watermark, must wait, or its consumer would poll in a busy loop.
+func (w *watchedPart) beyondLog(q partition.ReadQuery) bool {
+	q.Isolation = partition.ReadLogEnd
+	logEnd, err := w.replica.Readable(q)
+	return err != nil || w.fetchOffset > logEnd
 }
 
 // Finish implements delayed.Operation.
