@@ -4,6 +4,7 @@ package upgrade
 
 import (
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -40,6 +41,13 @@ func (r release) lacksHistory() bool {
 // term in its heartbeats, and no cuts or choice of purges in its mirrors.
 func (r release) lacksUnfinishedMarks() bool {
 	return r.lacksHistory() || strings.HasPrefix(r.revision, "71eb59c6")
+}
+
+// lacksJournal reports whether the release has no journal, and skips no schema IDs when a mirror starts.
+func (r release) lacksJournal() bool {
+	return r.lacksUnfinishedMarks() || slices.ContainsFunc([]string{"7b7b91e5", "1d22ac96", "917ad776"}, func(revision string) bool {
+		return strings.HasPrefix(r.revision, revision)
+	})
 }
 
 // isTooOldAPeer reports whether a rolling upgrade cannot start from the release.
@@ -95,6 +103,9 @@ func testUpgrade(t *testing.T, nodes *nodes, r release, signal os.Signal) {
 	}
 	if !r.lacksMirrors() {
 		c.skippedIDs = idsPerLoss // a workload has a mirror that copies no schemas
+	}
+	if !r.lacksJournal() {
+		c.skippedIDs += idsPerLoss // the release has skipped them for that mirror, and again for its forced stop
 	}
 	// Brokers apply metadata in order, so one that knows this topic has every change of the workloads.
 	c.createTopic("last-change", 1)
