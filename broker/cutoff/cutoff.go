@@ -65,11 +65,12 @@ func (w *Watch) Replaced(t *metadata.Topic, partition int32) bool {
 	return w.isCutOff() && t != nil && int(partition) < len(t.Partitions) && len(t.Partitions[partition].ISR) > 1
 }
 
-// LeastFetchWait returns how long a Fetch that finds no records must wait at least. While the broker is
-// cut off, a consumer that polls faster would never look quiet.
-func (w *Watch) LeastFetchWait() time.Duration {
+// FetchWait returns how long a Fetch that finds no records waits. While the broker is cut off, a consumer
+// that polls faster would never look quiet, and one that polls slower would stay for all of its first
+// request on a new connection, which is never closed.
+func (w *Watch) FetchWait(asked time.Duration) time.Duration {
 	if !w.isCutOff() {
-		return 0
+		return asked
 	}
 	return 3 * w.interval
 }

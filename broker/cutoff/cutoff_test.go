@@ -40,8 +40,8 @@ func TestWatch_ClosesConnectionsOnlyWithoutVotersAndFollowers(t *testing.T) {
 			if replicated, alone := w.Replaced(topic, 0), w.Replaced(topic, 1); replicated != step.want || alone {
 				t.Errorf("%s: Replaced is %v with a follower, and %v without", step.name, replicated, alone)
 			}
-			if closed.Load() != step.want || w.LeastFetchWait() > 0 != step.want {
-				t.Errorf("%s: closed is %v, and a Fetch waits for %v", step.name, closed.Load(), w.LeastFetchWait())
+			if short, long := w.FetchWait(0), w.FetchWait(time.Minute); closed.Load() != step.want || (short == long) != step.want {
+				t.Errorf("%s: closed is %v, and a Fetch waits for %v to %v", step.name, closed.Load(), short, long)
 			}
 		}
 	})
