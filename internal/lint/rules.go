@@ -54,7 +54,7 @@ var bans = []ban{
 }
 
 // commonModules are the third-party modules that any package may import.
-var commonModules = []string{"github.com/go-json-experiment/json/...", "github.com/twmb/franz-go/...", "go.uber.org/zap/...", "golang.org/x/sync/..."}
+var commonModules = []string{"github.com/twmb/franz-go/...", "go.uber.org/zap/...", "golang.org/x/sync/..."}
 
 // moduleOwners gives the packages that may import each other module, so that replacing one is a
 // local change and few test binaries link it.

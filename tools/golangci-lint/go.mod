@@ -1,9 +1,9 @@
 // The linter has a module of its own: its three hundred dependencies never meet the broker's.
 module sluice/tools/golangci-lint
 
-go 1.26.0
+go 1.27.0
 
-toolchain go1.27.3
+toolchain go1.27.5
 
 tool github.com/golangci/golangci-lint/v2/cmd/golangci-lint
 

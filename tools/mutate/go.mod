@@ -1,5 +1,5 @@
 module sluice/tools/mutate
 
-go 1.26.0
+go 1.27.0
 
-toolchain go1.27.3
+toolchain go1.27.5

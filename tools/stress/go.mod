@@ -1,8 +1,8 @@
 module sluice/tools/stress
 
-go 1.26.0
+go 1.27.0
 
-toolchain go1.27.3
+toolchain go1.27.5
 
 tool golang.org/x/tools/cmd/stress
 

@@ -4,8 +4,8 @@ package readable
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/addon/records/recordfilter"

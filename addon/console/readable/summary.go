@@ -3,10 +3,9 @@ package readable
 import (
 	"bytes"
 	"cmp"
+	"encoding/json/jsontext"
 	"fmt"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // Summary is the part of a key or a value that tells its record from the others.

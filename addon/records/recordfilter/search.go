@@ -2,9 +2,9 @@ package recordfilter
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"slices"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 

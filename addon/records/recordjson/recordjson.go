@@ -2,10 +2,10 @@
 package recordjson
 
 import (
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"unicode/utf8"
 
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 

@@ -1,8 +1,8 @@
 module sluice/compat-tests/containers/go
 
-go 1.26.0
+go 1.27.0
 
-toolchain go1.27.3
+toolchain go1.27.5
 
 require (
 	github.com/testcontainers/testcontainers-go/modules/kafka v0.40.0

@@ -1,8 +1,8 @@
 module billing
 
-go 1.26.0
+go 1.27.0
 
-toolchain go1.27.3
+toolchain go1.27.5
 
 require (
 	github.com/twmb/franz-go v1.22.4

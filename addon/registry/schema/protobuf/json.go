@@ -1,9 +1,9 @@
 package protobuf
 
 import (
+	"encoding/json/jsontext"
 	"errors"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protopath"
