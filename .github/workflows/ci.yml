@@ -44,7 +44,7 @@ jobs:
           go-version-file: go.mod
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.13"
+          python-version: "3.15"
       - if: runner.os == 'Windows'
         run: choco install make --yes --no-progress
       - run: make test

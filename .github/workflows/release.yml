@@ -28,10 +28,14 @@ jobs:
       - run: |
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
           apt-get update -q
-          apt-get install -y -q --no-install-recommends maven openjdk-17-jdk-headless python3-venv
+          apt-get install -y -q --no-install-recommends maven python3-venv
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: 25
       - uses: actions/setup-node@v6
         with:
-          node-version: 20
+          node-version: 26
           package-manager-cache: false
       - run: make dist VERSION="$GITHUB_REF_NAME"
       - uses: actions/upload-artifact@v7
