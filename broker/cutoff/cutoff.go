@@ -28,7 +28,7 @@ const checksPerTimeout = 10
 // Options connect a Watch to its node.
 type Options struct {
 	Timeout time.Duration // sluice.failover.timeout.ms
-	// Unanswered reports whether most voters have been silent for about the timeout.
+	// Unanswered reports whether the voters have probably fenced the broker. It is first called after a follower's Fetch.
 	Unanswered func() bool
 	// CloseQuiet closes the client connections on which nothing has passed for so long.
 	CloseQuiet func(time.Duration)

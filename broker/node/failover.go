@@ -29,7 +29,8 @@ func (n *Node) watchContact(background context.Context) {
 	}
 	n.contact = cutoff.New(cutoff.Options{
 		Timeout:    time.Duration(n.static.FailoverTimeoutMs) * time.Millisecond,
-		Unanswered: n.pulses.Unanswered, CloseQuiet: n.clients.server.CloseQuiet, Log: n.log,
+		Unanswered: func() bool { return n.pulses.Unanswered(n.registration.InSession()) },
+		CloseQuiet: n.clients.server.CloseQuiet, Log: n.log,
 	})
 	n.running.Go(func() { n.contact.Run(background) })
 }

@@ -95,10 +95,10 @@ func (p *Pulses) Silent() []metadata.Silence {
 }
 
 // Unanswered is liveness.Detector.Unanswered.
-func (p *Pulses) Unanswered() bool {
+func (p *Pulses) Unanswered(inSession bool) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.mu.detector.Unanswered(p.nowMs())
+	return p.mu.detector.Unanswered(p.nowMs(), inSession)
 }
 
 // Serve answers noderpc.Pulse.

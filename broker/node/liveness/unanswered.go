@@ -3,8 +3,9 @@ package liveness
 // This file is the sender's side: it tells a node that the voters have probably fenced it.
 
 // Unanswered reports whether most voters have left this node's pulses unanswered for so long that they
-// would fence it, if they ran and heard none. The node cannot tell that from their failure.
-func (d *Detector) Unanswered(nowMs int64) bool {
+// would fence it, if they ran and heard none. The node cannot tell that from their failure. Once its
+// broker's session has expired, one such voter is enough, because that may be the active controller.
+func (d *Detector) Unanswered(nowMs int64, inSession bool) bool {
 	d.checkAwake(nowMs)
 	voters, silent := len(d.voters), 0
 	if d.isVoter {
@@ -16,7 +17,7 @@ func (d *Detector) Unanswered(nowMs int64) bool {
 			silent++
 		}
 	}
-	return 2*silent > voters
+	return 2*silent > voters || silent > 0 && !inSession
 }
 
 // Refused records that a voter's host has refused a pulse. The network is intact, then, and that voter

@@ -22,10 +22,13 @@ func TestUnanswered(t *testing.T) {
 		}
 		unansweredAfter := func(ms int64) bool {
 			cl.run(ms)
-			return cl.detectors[c.node].Unanswered(cl.nowMs)
+			return cl.detectors[c.node].Unanswered(cl.nowMs, true)
 		}
 		if early, late := unansweredAfter(timeoutMs*7/10), unansweredAfter(timeoutMs*3/10); early || late != c.want {
 			t.Errorf("%s: %v before the timeout, and %v after it", name, early, late)
+		}
+		if !cl.detectors[c.node].Unanswered(cl.nowMs, false) {
+			t.Errorf("%s: an expired session has no effect", name)
 		}
 		clear(cl.cut)
 		if unansweredAfter(timeoutMs / pulsesPerTimeout) {
@@ -44,13 +47,13 @@ func TestUnanswered_NotAfterARefusalOrAPause(t *testing.T) {
 			for _, e := range d.Tick(7, nowMs) {
 				outcome(d, e, nowMs)
 			}
-			if d.Unanswered(nowMs) {
+			if d.Unanswered(nowMs, false) {
 				t.Fatalf("%s, at %d ms", name, nowMs)
 			}
 		}
 	}
 	d := newCluster(3, 3, nil).detectors[1]
-	if sent := d.Tick(7, d.NextMs()); len(sent) != 2 || d.Unanswered(5*timeoutMs) {
+	if sent := d.Tick(7, d.NextMs()); len(sent) != 2 || d.Unanswered(5*timeoutMs, false) {
 		t.Errorf("after a pause with %d pulses in flight", len(sent))
 	}
 }
