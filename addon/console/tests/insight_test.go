@@ -167,11 +167,12 @@ func TestInsightsRespectACLs(t *testing.T) {
 		alice.expect(1, "GET overview", 200, `"lag":"0","behind":[]`)
 		for line, status := range map[string]int{
 			"GET charts?kind=topic&name=hidden": 403, "GET charts?kind=broker&name=1": 403, "GET topic/dependents?topic=hidden": 403,
-			"GET charts?kind=group&name=g": 404, "GET charts?kind=queue&name=g": 404, "GET group/diagnosis?group=g": 404,
+			"GET charts?kind=group&name=g": 404, "GET group/diagnosis?group=g": 404,
 			"DELETE transaction?id=tx": 403,
 		} {
 			alice.expect(1, line, status)
 		}
+		alice.expect(1, "GET charts?kind=queue&name=g&minutes=1", 200, "-1,-1]", "!37") // like a queue that is not started
 		admin.grant("alice", "GROUP", "g", "DESCRIBE")
 		admin.expect(1, "GET charts?kind=group&name=g&minutes=1", 200, "37]")
 		alice.expect(1, "GET charts?kind=group&name=g&minutes=1", 200, "-1,-1]")
