@@ -1,6 +1,8 @@
 package client
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kbin"
@@ -8,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/protocol/compress"
+	"sluice/protocol/record"
 )
 
 // Fetched record batches are decoded in bounded memory. The console runs inside a broker, where a small
@@ -30,7 +33,12 @@ func DecodeBatches(options kgo.ProcessFetchPartitionOpts, p *kmsg.FetchResponseT
 		restoreTimestamps(decoded.Records, p.RecordBatches)
 		return decoded.Records, next, nil
 	}
-	return nil, next, decoded.Err
+	// Otherwise the user would get kgo's advice, which names functions of that library.
+	_, _, err = record.Split(p.RecordBatches)
+	if corrupt, ok := errors.AsType[*record.Corrupt](err); ok && corrupt.Incomplete {
+		return nil, next, nil
+	}
+	return nil, next, cmp.Or(errors.Unwrap(decoded.Err), decoded.Err)
 }
 
 // decompressor fails once the batches of a response exceed the limits. It serves one response.

@@ -68,7 +68,7 @@ func splitFlags(cmd *cobra.Command) (own, connection *pflag.FlagSet) {
 }
 
 func writeFlags(b *strings.Builder, title string, flags *pflag.FlagSet) {
-	if text := flags.FlagUsages(); text != "" {
+	if text := output.FlagUsages(flags, 0); text != "" {
 		fmt.Fprintf(b, "\n%s\n%s", title, text)
 	}
 }

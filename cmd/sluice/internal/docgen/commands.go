@@ -33,7 +33,7 @@ func writeCommandReference(w io.Writer, root *cobra.Command) error {
 	for _, cmd := range commands {
 		writeCommand(out, cmd, common)
 	}
-	fmt.Fprintf(out, "\n## Common flags\n\n```text\n%s```\n", common.FlagUsagesWrapped(referenceColumns))
+	fmt.Fprintf(out, "\n## Common flags\n\n```text\n%s```\n", output.FlagUsages(common, referenceColumns))
 	return out.Flush()
 }
 
@@ -92,7 +92,7 @@ func writeCommand(out io.Writer, cmd *cobra.Command, common *pflag.FlagSet) {
 		}
 	}
 	text := cmd.UseLine()
-	for _, part := range []string{cmp.Or(cmd.Long, cmd.Short), cmd.Example, own.FlagUsagesWrapped(referenceColumns)} {
+	for _, part := range []string{cmp.Or(cmd.Long, cmd.Short), cmd.Example, output.FlagUsages(own, referenceColumns)} {
 		if part != "" {
 			text += "\n\n" + strings.TrimRight(part, "\n")
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/output"
 )
 
 const (
@@ -26,7 +27,7 @@ func (in *invocation) parse(operands ...string) error {
 		in.flags.Bool("version", false, versionHelp)
 	}
 	in.flags.Usage = func() {
-		fmt.Fprintf(in.Err, "Usage: %s [FLAGS] %s\n%s", in.flags.Name(), strings.Join(operands, " "), in.flags.FlagUsages())
+		fmt.Fprintf(in.Err, "Usage: %s [FLAGS] %s\n%s", in.flags.Name(), strings.Join(operands, " "), output.FlagUsages(in.flags, 0))
 	}
 	if err := in.flags.ParseAll(canonicalArgs(in.flags, in.args), in.set); err != nil {
 		if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok && unknown.GetSpecifiedName() == "zookeeper" {
