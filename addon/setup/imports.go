@@ -67,7 +67,7 @@ func (i *importer) referencesOf(s *Schema, u *schemas.Unit) (references []Refere
 		if !i.declared[subject] && i.last[[2]string{s.Path, subject}] != imported.Text {
 			i.add(Schema{
 				Place: s.Place, Subject: subject, File: imported.Path, References: i.referencesOf(s, imported.Unit),
-				Loaded: schemas.Definition{Type: s.Loaded.Type, Text: imported.Text},
+				Loaded: schemas.Definition{Type: s.Loaded.Type, Text: imported.Text}, Imported: true,
 			})
 		}
 		references = append(references, r)

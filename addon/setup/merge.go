@@ -53,38 +53,46 @@ type placed interface{ place() Place }
 
 func merged[E placed](c *checker, entries []E, kind string, needs agreement, nameOf func(*E) string) (kept []E) {
 	first, inFile := map[string]int{}, map[[2]string]bool{}
+	addedBy := map[[2]string]Place{} // by name and key, for the keys that the first entry lacks
 	for _, e := range entries {
 		name, p := nameOf(&e), e.place()
 		i, repeated := first[name]
 		if !repeated {
 			first[name] = len(kept)
 		}
+		added := func(key string) { addedBy[[2]string{name, key}] = p }
 		if !repeated || inFile[[2]string{name, p.Path}] { // the checker reports the latter
 			kept = append(kept, e)
-		} else if key := absorb(&kept[i], &e, needs); key != "" {
-			c.problems.add(p, "the %s %s contradicts %s in %s", kind, name, kept[i].place().from(p), key)
+		} else if key := absorb(&kept[i], &e, needs, added); key != "" {
+			earlier := cmp.Or(addedBy[[2]string{name, key}], kept[i].place())
+			c.problems.add(p, "the %s %s contradicts %s in %s", kind, name, earlier.from(p), key)
 		}
 		inFile[[2]string{name, p.Path}] = true
 	}
 	return kept
 }
 
-// absorb gives an entry the keys of another. It returns a key in which they differ, or "".
-func absorb[E placed](entry, other *E, needs agreement) string {
+// absorb gives an entry the keys of another, and reports each that is new. It returns a key in which they differ, or "".
+func absorb[E placed](entry, other *E, needs agreement, added func(key string)) string {
 	for _, f := range fieldsOf(reflect.TypeFor[E]()) {
 		to, from := reflect.ValueOf(entry).Elem().FieldByIndex(f.index), reflect.ValueOf(other).Elem().FieldByIndex(f.index)
 		ours, theirs := placeless((*entry).place(), to, f), placeless((*other).place(), from, f)
 		configs, isConfigs := theirs.(Configs)
 		switch {
 		case reflect.DeepEqual(ours, theirs), needs == sharedKeys && from.IsZero():
-		case needs == sharedKeys && to.IsZero() && f.isPath: // it must not start at the other file's directory
-			to.Set(reflect.ValueOf(theirs))
-		case needs == sharedKeys && to.IsZero():
-			to.Set(from)
 		case needs == sharedKeys && isConfigs:
-			if key := ours.(Configs).absorb(configs); key != "" {
+			if to.IsNil() {
+				to.Set(reflect.ValueOf(Configs{}))
+			}
+			if key := to.Interface().(Configs).absorb(configs, added); key != "" {
 				return key
 			}
+		case needs == sharedKeys && to.IsZero():
+			if f.isPath { // it must not start at the other file's directory
+				from = reflect.ValueOf(theirs)
+			}
+			to.Set(from)
+			added(f.name)
 		default:
 			return f.name
 		}
@@ -92,12 +100,15 @@ func absorb[E placed](entry, other *E, needs agreement) string {
 	return ""
 }
 
-func (c Configs) absorb(other Configs) (differing string) {
+func (c Configs) absorb(other Configs, added func(key string)) (differing string) {
 	for _, key := range slices.Sorted(maps.Keys(other)) {
-		if value, set := c[key]; set && value != other[key] {
+		switch value, set := c[key]; {
+		case !set:
+			c[key] = other[key]
+			added(key)
+		case value != other[key]:
 			return key
 		}
-		c[key] = other[key]
 	}
 	return ""
 }
@@ -138,7 +149,11 @@ func (c *checker) mergeSchemas(all []Schema) (kept []Schema) {
 		if s.Path == owner[s.Subject] {
 			kept = append(kept, s)
 		} else if own != nil && !slices.EqualFunc(own, owners, sameSchema) {
-			c.problems.add(s.Place, "the subject %s contradicts %s: list its versions in one file", s.Subject, owners[0].from(s.Place))
+			remedy := "list its versions in one file"
+			if s.Imported {
+				remedy += ", or use `references` to give this import another subject"
+			}
+			c.problems.add(s.Place, "the subject %s contradicts %s: %s", s.Subject, owners[0].from(s.Place), remedy)
 			delete(byFile, [2]string{s.Subject, s.Path}) // one report is enough
 		}
 	}

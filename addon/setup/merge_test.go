@@ -40,6 +40,9 @@ func TestRead_NamesBothPlacesOfAContradiction(t *testing.T) {
 		{"registry: [{subject: s, compatibility: FULL}]", `schemas: [{subject: s, compatibility: NONE, schema: '"int"'}]`, "another compatibility"},
 	} {
 		inTree(t, map[string]string{"a.yaml": test[0], "team/b.yml": "\n" + test[1]})
+		if strings.HasPrefix(test[0], "topics") && strings.HasPrefix(test[2], "in ") {
+			inTree(t, map[string]string{"0.yaml": "topics: [{name: t}]", "a.yaml": test[0], "team/b.yml": "\n" + test[1]})
+		}
 		_, err := Read(".")
 		got := filepath.ToSlash(fmt.Sprint(err))
 		if !strings.HasPrefix(got, "team/b.yml:2: ") || !strings.Contains(got, "a.yaml:1") || !strings.Contains(got, test[2]) || strings.Contains(got, "\n") {

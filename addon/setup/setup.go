@@ -141,6 +141,8 @@ type Schema struct {
 	Text          Document    `yaml:"schema,omitempty" doc:"The schema itself, as text or, for Avro and JSON Schema, as YAML."`
 	// Loaded has the type and the text, but no references.
 	Loaded schemas.Definition `yaml:"-"`
+	// Imported means that no file lists the entry: another one imports it.
+	Imported bool `yaml:"-"`
 }
 
 // Stored returns an entry that has an ID as the registry is to hold it.

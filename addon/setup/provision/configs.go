@@ -102,6 +102,9 @@ func (p *planner) resource(k configKind) func(context.Context, setup.Resource) e
 		if err != nil {
 			return err
 		}
+		if err := p.checkUnset(ctx, k, r); err != nil {
+			return err
+		}
 		changes := changesTo(r, current, secret)
 		if len(changes) == 0 {
 			return nil
@@ -122,6 +125,21 @@ func (p *planner) resource(k configKind) func(context.Context, setup.Resource) e
 		p.forecast(ctx, k, r.Name, changes)
 		return nil
 	}
+}
+
+// checkUnset refuses a null for a config that topics do not have. A broker accepts the deletion of any key, so
+// a misspelt one would leave the meant config as it is. The other kinds do not list all their configs.
+func (p *planner) checkUnset(ctx context.Context, k configKind, r setup.Resource) error {
+	if k != topicKind || len(r.Unset) == 0 {
+		return nil
+	}
+	known, err := client.TopicConfigs(ctx, p.Kafka, "describe the configs of topic "+r.Name, r.Name, r.Unset...)
+	for _, key := range r.Unset {
+		if _, found := known[key]; !found && err == nil {
+			err = p.refuse(r.Place, "a topic has no config %q", key)
+		}
+	}
+	return err
 }
 
 // changesTo takes the results of ownConfigs.

@@ -18,7 +18,8 @@ func (p *planner) lastEntries() func(context.Context, setup.Schema) error {
 	planned := map[string]bool{}
 	return func(ctx context.Context, s setup.Schema) error {
 		v := p.latest(s.Subject)
-		if v == nil || planned[s.Subject] {
+		// A reference names its version, so a later one of an import, which may be another team's, is no difference.
+		if v == nil || v.entry.Imported || planned[s.Subject] {
 			return nil
 		}
 		err := p.makeLatest(ctx, v)

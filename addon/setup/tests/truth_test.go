@@ -180,3 +180,31 @@ schemas: [`+numbered+`, {subject: numbered, id: 20, schema: {type: fixed, name: 
 		w.Must(w.Kafka.ProduceSync(w.Context(), &kgo.Record{Topic: "added"}).FirstErr())
 	})
 }
+
+func TestApply_RefusesANullForAMisspeltConfig(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := startProvisioned(t, 1, "")
+		w.apply("topics: [{name: t}]")
+		_, err := w.plan("topics: [{name: t, configs: {retension.ms: null}}]")
+		w.Contains(err, `no config "retension.ms"`)
+		w.equal(w.apply("topics: [{name: t, configs: {retention.ms: null, sluice.sync.enable: null, "+schemas.Value.Config()+": null}}]"), "")
+	})
+}
+
+func TestApply_KeepsAnImportThatAnotherTeamHasChanged(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := startProvisioned(t, 1, "")
+		importing := func(subject, symbols string) string {
+			dir := t.TempDir()
+			w.Must(os.WriteFile(filepath.Join(dir, "unit.avsc"), []byte(`{"type": "enum", "name": "Unit", "symbols": [`+symbols+`]}`), 0o600))
+			w.Must(os.WriteFile(filepath.Join(dir, "size.avsc"), []byte(`{"type": "array", "items": "Unit"}`), 0o600))
+			return fmt.Sprintf("schemas: [{subject: %s, file: %q}]", subject, filepath.Join(dir, "size.avsc"))
+		}
+		ours := importing("ours", `"M"`)
+		w.apply(ours)
+		w.Contains(w.apply(importing("theirs", `"M", "KM"`)), "register schema Unit")
+		w.equal(w.apply(ours), "")
+	})
+}

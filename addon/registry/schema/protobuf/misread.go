@@ -40,6 +40,11 @@ func (seen layouts) compare(reader, writer protoreflect.MessageDescriptor) strin
 			return change
 		}
 	}
+	for i := range reader.Oneofs().Len() {
+		if change := compareOneof(reader.Oneofs().Get(i), writer); change != "" {
+			return change
+		}
+	}
 	for i := range reader.RequiredNumbers().Len() {
 		if number := reader.RequiredNumbers().Get(i); !writer.RequiredNumbers().Has(number) {
 			return fmt.Sprintf("the data may lack the required field %d", number)
@@ -68,6 +73,21 @@ func (seen layouts) compareField(reader protoreflect.MessageDescriptor, old prot
 		return seen.compare(f.Message(), old.Message())
 	case old.Enum() != nil:
 		return compareSymbols(f.Enum(), old.Enum())
+	}
+	return ""
+}
+
+// compareOneof finds two fields that the data may have together. The reader would keep only the last.
+func compareOneof(reader protoreflect.OneofDescriptor, writer protoreflect.MessageDescriptor) string {
+	var first protoreflect.FieldDescriptor
+	for i := range reader.Fields().Len() {
+		switch old := writer.Fields().ByNumber(reader.Fields().Get(i).Number()); {
+		case old == nil:
+		case first == nil:
+			first = old
+		case old.ContainingOneof() == nil || old.ContainingOneof() != first.ContainingOneof():
+			return fmt.Sprintf("the fields %s and %s would exclude each other", schema.Abbreviate(string(first.Name())), schema.Abbreviate(string(old.Name())))
+		}
 	}
 	return ""
 }
