@@ -101,10 +101,3 @@ func relayFixtureCalls(ctx context.Context, b running, key string, log *zap.Logg
 		log.Error("failed to read a fixture's call from standard input", zap.Error(err))
 	}
 }
-
-func (f serveFlags) logOutput() zapcore.WriteSyncer {
-	if f.fixture {
-		return &fixture.LogQueue{To: os.Stderr}
-	}
-	return zapcore.Lock(os.Stderr)
-}

@@ -95,11 +95,11 @@ func describeForRun(f *pflag.Flag) {
 
 // run returns nil if the broker has served until the child ended, with whatever status.
 func (f runFlags) run(ctx context.Context, command *exec.Cmd) error {
-	log, level, err := newLoggerTo(f.logOutput(), f.logLevel, f.logFormat)
+	log, level, err := newLogger(f.logLevel, f.logFormat)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = log.Sync() }() // fails only if the reader is gone
+	defer func() { _ = log.Sync() }() // fails only if the log is blocked
 	tuning, err := chooseTuning(os.Getenv, memory.CgroupLimit())
 	if err != nil {
 		return err
@@ -138,7 +138,7 @@ func (f runFlags) run(ctx context.Context, command *exec.Cmd) error {
 // showUnused explains a command that has missed its broker. Its tests may have timed out, or have passed
 // on another broker.
 func showUnused(b running, log *zap.Logger, addressGiven bool) {
-	_ = log.Sync() // so that the queued warnings come first; fails only if the reader is gone
+	_ = log.Sync() // so that the queued warnings come first; fails only if the log is blocked
 	text := "sluice: no client has connected to the broker at " + strings.Join(b.Addresses(), ",")
 	if !addressGiven {
 		text += "; give the tests' fixed address with --listen HOST:PORT, or the variable that they read with --env NAME"
@@ -155,7 +155,7 @@ func showRefusals(ctx context.Context, b running, key string, log *zap.Logger) {
 	if err != nil {
 		log.Warn("failed to list the refused requests", zap.Error(err))
 	}
-	_ = log.Sync() // so that the queued warnings come first; fails only if the reader is gone
+	_ = log.Sync() // so that the queued warnings come first; fails only if the log is blocked
 	for _, refusal := range refusals {
 		fmt.Fprintln(os.Stderr, "sluice:", output.Clean(refusal))
 	}

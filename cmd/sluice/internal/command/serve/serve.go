@@ -174,11 +174,11 @@ func (f *serveFlags) complete(cmd *cobra.Command) error {
 }
 
 func serve(ctx context.Context, f serveFlags) error {
-	log, level, err := newLoggerTo(f.logOutput(), f.logLevel, f.logFormat)
+	log, level, err := newLogger(f.logLevel, f.logFormat)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = log.Sync() }() // stderr cannot be synced on every system, and nothing is lost
+	defer func() { _ = log.Sync() }() // fails only if the log is blocked
 	tuning, err := chooseTuning(os.Getenv, memory.CgroupLimit())
 	if err != nil {
 		return err
@@ -443,7 +443,7 @@ func DefaultDataDir() string {
 }
 
 func newLogger(level, format string) (*zap.Logger, zap.AtomicLevel, error) {
-	return newLoggerTo(zapcore.Lock(os.Stderr), level, format)
+	return newLoggerTo(&logQueue{to: os.Stderr}, level, format)
 }
 
 func newLoggerTo(out zapcore.WriteSyncer, level, format string) (*zap.Logger, zap.AtomicLevel, error) {
