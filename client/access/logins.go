@@ -21,7 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
 
-// LoginClientID names the test logins in a broker's logs.
+// LoginClientID is the client ID of the test logins.
 const LoginClientID = "sluice-password-check"
 
 // maxLoginResponseBytes is far above a SCRAM message.
