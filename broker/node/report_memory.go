@@ -11,7 +11,7 @@ func (n *Node) reportMemory() report.Memory {
 	full := func(s memory.Share) bool { return n.memory.Pool(s).Used() >= n.memory.Pool(s).Limit() }
 	r.FullGroups, r.FullTransactions = full(memory.Groups), full(memory.Transactions)
 	members := n.memory.Pool(memory.GroupMembers)
-	r.FullGroupMembers = members.Used() >= memory.LargeMembersLimit(members.Limit())
+	r.FullGroupMembers = members.Used() >= memory.MembersLimit(members.Limit(), memory.LargeSubscriptionBytes)
 	if full(memory.Schemas) {
 		r.FullRegistryBytes = n.memory.Pool(memory.Schemas).Used()
 	}

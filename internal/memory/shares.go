@@ -145,8 +145,14 @@ func (s Share) beside(nodeBytes, hardBytes, storedBytes, otherBytes int64) int64
 	return min(max(bytes, nodeBytes/32), shares[s].maxBytes)
 }
 
-// LargeMembersLimit returns the part of the share GroupMembers from which large subscriptions are refused.
-func LargeMembersLimit(shareBytes int64) int64 { return shareBytes - shareBytes/8 }
+// LargeSubscriptionBytes is about 200 topics.
+const LargeSubscriptionBytes = 16 << 10
+
+// MembersLimit returns the part of the share GroupMembers from which a new member is refused. It falls with
+// the size of the subscription, to seven eighths for a large one.
+func MembersLimit(shareBytes, subscriptionBytes int64) int64 {
+	return shareBytes - shareBytes/8/LargeSubscriptionBytes*min(subscriptionBytes, LargeSubscriptionBytes)
+}
 
 // UserLimit returns the bytes of a share that one user may hold beside the others. It always leaves room,
 // so the largest holder stops first.

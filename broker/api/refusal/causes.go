@@ -255,7 +255,10 @@ func causeOfCode(kind report.RefusalKind, code *kerr.Error) cause {
 			change: "set it in the consumer between the broker's group.min.session.timeout.ms and group.max.session.timeout.ms",
 		}
 	case kerr.GroupMaxSizeReached:
-		return cause{reason: "the group is full", change: "run fewer members, or raise the broker's group.max.size, group.consumer.max.size, group.share.max.size or group.streams.max.size"}
+		return cause{
+			reason: "the group is full, or the broker has no memory for another member",
+			change: "run fewer members; for a full group, raise the broker's group.max.size, group.consumer.max.size, group.share.max.size or group.streams.max.size",
+		}
 	case kerr.InconsistentGroupProtocol:
 		return cause{
 			reason: "the group is of another type, or its members have none of the consumer's assignors", setting: "partition.assignment.strategy",

@@ -126,8 +126,8 @@ func TestGroupMembers_LeakedOnesAreRefusedBeforeOthers(t *testing.T) {
 			}
 			return admitted
 		}
-		if large, small := fill(100<<10), fill(10<<10); large != 9 || small < 5 || small > 15 {
-			t.Errorf("%d large members are admitted, and then %d small ones", large, small)
+		if large, medium, small := fill(100<<10), fill(10<<10), fill(100); large != 9 || medium == 0 || small < 20 {
+			t.Errorf("%d large members are admitted, then %d medium ones, and then %d small ones", large, medium, small)
 		}
 		c.Contains(c.Warnings(), "group members use their memory")
 		c.Must(c.Admin.CommitAllOffsets(c.Context(), "new", offsets))

@@ -34,20 +34,13 @@ func (n Node) admission(share memory.Share, what string) func() error {
 	}
 }
 
-// largeSubscriptionBytes is about 200 topics.
-const largeSubscriptionBytes = 16 << 10
-
-// roomForMember returns group.Environment.HasRoomForMember. Members with large subscriptions leave a part
-// of the share, or an application that leaks them would keep every other consumer from starting.
+// roomForMember returns group.Environment.HasRoomForMember. The larger a subscription, the more of the
+// share it leaves, or an application that leaks members would keep every other consumer from starting.
 func (n Node) roomForMember() func(subscriptionBytes int64) bool {
 	pool := n.Memory.Pool(memory.GroupMembers)
 	warn := n.refusalWarning(pool, "group members use their memory, so new ones are refused; add memory, or look for an application that does not close its consumers")
 	return func(subscriptionBytes int64) bool {
-		limit := pool.Limit()
-		if subscriptionBytes > largeSubscriptionBytes {
-			limit = memory.LargeMembersLimit(limit)
-		}
-		if pool == nil || pool.Used() < limit {
+		if pool == nil || pool.Used() < memory.MembersLimit(pool.Limit(), subscriptionBytes) {
 			return true
 		}
 		warn()
