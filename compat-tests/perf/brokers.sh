@@ -39,6 +39,28 @@ begin() {
   await_port "$1"
 }
 await_port() { timeout 120 bash -c "until (exec 3<>/dev/tcp/127.0.0.1/$1) 2>/dev/null; do sleep 0.1; done"; }
+# begin_clusters PORT: starts three nodes of each broker in $run, and sets $kafka_peer and $sluice_peer. The caller has
+# exported KAFKA_REF_RUN=$run/kafka, and runs "$kafka" stop.
+begin_clusters() {
+  local port=$1
+  KAFKA_REF_PROPS=log.segment.delete.delay.ms=0 "$kafka" start 3 "$port" >&2
+  kafka_pids=$("$kafka" status | sed -E 's/.* pid ([0-9]+) .*/\1/' | paste -sd,)
+
+  # The nodes of Sluice have the files of Kafka's, with ports and folders of their own.
+  first=$((port + 10)) sluice_pids=
+  for n in 1 2 3; do
+    dir=$run/sluice/$n; mkdir -p "$dir"
+    sed -E "s#$run/kafka/#$run/sluice/#; $(for i in 1 2 3; do printf 's/:%d\\b/:%d/g; s/:%d\\b/:%d/g; ' $((port + i - 1)) $((first + i - 1)) $((port + 100 + i)) $((first + 100 + i)); done)" \
+      "$run/kafka/$n/server.properties" > "$dir/server.properties"
+    "$sluice" format --config "$dir/server.properties" --cluster-id MkU3OEVBNTcwNTJENDM2Qg > "$dir/format.log" 2>&1
+    argv=("$sluice" serve --config "$dir/server.properties" --admin off)
+    "${argv[@]}" > "$dir/out.log" 2>&1 &
+    pids+=($!) sluice_pids+=${sluice_pids:+,}$!
+  done
+  for n in 0 1 2; do "$sluice" wait -b "127.0.0.1:$((first + n))" >&2; done
+  kafka_peer=kafka=$(addresses "$port")@$kafka_pids sluice_peer=sluice=$(addresses "$first")@$sluice_pids
+}
+addresses() { echo "127.0.0.1:$1,127.0.0.1:$(($1 + 1)),127.0.0.1:$(($1 + 2))"; }
 # make_certificate DIR: writes keystore.pem for the brokers, and sets PERF_CA for the clients.
 make_certificate() {
   export PERF_CA=$1/certificate.pem

@@ -7,9 +7,10 @@ import (
 	"os"
 	"os/exec"
 	"strconv"
+	"time"
 )
 
-// runDefaults measures the broker's CPU under a producer that has no setting but the address.
+// runDefaults measures the rate and the broker's CPU under a producer that has no setting but the address.
 func runDefaults(ctx context.Context, args []string) error {
 	var c common
 	fs := newFlags("defaults", &c)
@@ -43,8 +44,15 @@ func runDefaults(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	if err := producer.Run(); err != nil {
+	began := time.Now()
+	out, err := producer.Output()
+	if err != nil {
 		return err
+	}
+	if *library == "java" { // its own figures leave out the start of its JVM
+		res.addToolFigures(out)
+	} else {
+		res.higher("records_per_s", float64(*records)/time.Since(began).Seconds(), "1/s")
 	}
 	if err := meter.report(res, float64(*records)*float64(*size)); err != nil {
 		return err

@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"net"
 	"net/netip"
 	"os"
 	"time"
@@ -73,14 +74,37 @@ func runSecure(ctx context.Context, args []string) error {
 	return res.emit(c.json)
 }
 
-// trusting returns the option for TLS with the certificate in a PEM file.
-func trusting(caFile string) (kgo.Opt, error) {
+// tlsConfig trusts the certificate in a PEM file.
+func tlsConfig(caFile string) (*tls.Config, error) {
 	pem, err := os.ReadFile(caFile)
 	roots := x509.NewCertPool()
 	if err != nil || !roots.AppendCertsFromPEM(pem) {
 		return nil, errors.Join(err, fmt.Errorf("-ca %q holds no certificate", caFile))
 	}
-	return kgo.DialTLSConfig(&tls.Config{RootCAs: roots}), nil
+	return &tls.Config{RootCAs: roots}, nil
+}
+
+// trusting returns the option for TLS with the certificate in a PEM file.
+func trusting(caFile string) (kgo.Opt, error) {
+	config, err := tlsConfig(caFile)
+	return kgo.DialTLSConfig(config), err
+}
+
+// secureAddress returns the address of the TLS listener that belongs to a plaintext one.
+func secureAddress(addr string) (string, error) {
+	plaintext, err := netip.ParseAddrPort(addr)
+	return netip.AddrPortFrom(plaintext.Addr(), plaintext.Port()+securePortOffset).String(), err
+}
+
+func secureDialer(caFile string) (dialer, error) {
+	config, err := tlsConfig(caFile)
+	return func(ctx context.Context, addr string) (net.Conn, error) {
+		addr, err := secureAddress(addr)
+		if err != nil {
+			return nil, err
+		}
+		return (&tls.Dialer{Config: config}).DialContext(ctx, "tcp", addr)
+	}, err
 }
 
 func newSecureClient(c *common, p *produceFlags, caFile string) (*kgo.Client, error) {
@@ -88,11 +112,11 @@ func newSecureClient(c *common, p *produceFlags, caFile string) (*kgo.Client, er
 	if err != nil {
 		return nil, err
 	}
-	plaintext, err := netip.ParseAddrPort(c.seeds()[0])
+	addr, err := secureAddress(c.seeds()[0])
 	if err != nil {
 		return nil, err
 	}
-	opts, err := p.options(&common{bootstrap: netip.AddrPortFrom(plaintext.Addr(), plaintext.Port()+securePortOffset).String()})
+	opts, err := p.options(&common{bootstrap: addr})
 	if err != nil {
 		return nil, err
 	}
