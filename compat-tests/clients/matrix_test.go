@@ -86,7 +86,7 @@ func python(name, script, packages string) client {
 
 // pykafka needs a process for each broker version, because it caches API versions globally.
 func pykafka(brokerVersion string) client {
-	c := python("pykafka", "pykafka_smoke.py", "pykafka==2.8.0 python-snappy lz4 xxhash")
+	c := python("pykafka", "pykafka_smoke.py", "pykafka==2.8.0 python-snappy lz4 xxhash setuptools==80.10.2") // the last with pkg_resources
 	c.name, c.env = "pykafka-"+brokerVersion, []string{"BROKER_VERSION=" + brokerVersion}
 	return c
 }
