@@ -123,6 +123,12 @@ func (m *Machine) checkAlterPartition(sender BrokerID, t *Topic, in *kmsg.AlterP
 		if epochs[i] != NoBrokerEpoch && epochs[i] != b.Epoch {
 			return kerr.IneligibleReplica
 		}
+		// The follower's last fetch may have preceded the failure of its directory. Back in the ISR, it
+		// would hold up every write for replica.lag.time.max.ms. One that has resigned still fetches.
+		dir := p.Directories[slices.Index(p.Replicas, id)]
+		if !slices.Contains(p.ISR, id) && dir != DirectoryLost && !b.Online(dir) {
+			return kerr.IneligibleReplica
+		}
 	}
 	return nil
 }

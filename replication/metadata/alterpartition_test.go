@@ -70,3 +70,25 @@ func TestAlterPartition_FromAnUnregisteredBroker(t *testing.T) {
 		t.Error(code(got))
 	}
 }
+
+func TestAlterPartition_AReplicaInAFailedDirectory(t *testing.T) {
+	for name, test := range map[string]struct {
+		isr      []BrokerID
+		resigned bool
+		want     *kerr.Error
+	}{
+		"cannot join":                     {isr: brokers(1), want: kerr.IneligibleReplica},
+		"does not keep another from it":   {isr: brokers(1, 2)},
+		"is not one that only steps down": {isr: brokers(1), resigned: true},
+	} {
+		m := withPartition(t, Partition{ISR: test.isr, Leader: 1}, 2)
+		if test.resigned {
+			topic, _ := m.next.topicByID(testID('t', 1))
+			topic.Partitions[0].Directories[1] = DirectoryLost
+		}
+		result := planned(t, m, AlterPartition(proposal(m, func(p *proposed) { p.NewISR = []int32{1, 2, 3} })))
+		if got := result.Response.(*kmsg.AlterPartitionResponse).Topics[0].Partitions[0].ErrorCode; kerr.TypedErrorForCode(got) != test.want {
+			t.Errorf("%s: %s, want %v", name, code(got), test.want)
+		}
+	}
+}
