@@ -40,9 +40,9 @@ func (f *finder) add(path string, named bool) error {
 	if isDir := err == nil && info.IsDir(); !isDir && !named && !slices.Contains(extensions, strings.ToLower(filepath.Ext(path))) {
 		return nil
 	}
-	if err != nil { // reading it reports that
+	if err != nil {
 		f.files = append(f.files, path)
-		return nil
+		return nil //nolint:nilerr // reading the file reports it
 	}
 	target, _ := filepath.Abs(path) // without a working directory, the file cannot be read either
 	if resolved, err := filepath.EvalSymlinks(target); err == nil {
