@@ -44,9 +44,6 @@ func (r *Replica) readChecked(l *partlog.Log, q partition.ReadQuery, end int64) 
 			err = &partition.AwaitsHealthyCopy{Err: err}
 		}
 	}
-	if slice.Bytes > 0 {
-		l.NoteReader(q.Offset, q.Isolation != partition.ReadLogEnd)
-	}
 	slice.VerifyWith(scrubbed{r})
 	return slice, err
 }

@@ -341,7 +341,7 @@ func TestRound_SyncsInPlaceIfItCannotWriteAFrame(t *testing.T) {
 func TestRound_WritesALargeAppendOnce(t *testing.T) {
 	n, mem, _ := written()
 	n.config.SegmentBytes = 1 << 30
-	n.acknowledge("a", strings.Repeat("x", journal.DefaultLimits.FastInPlaceBytes))
+	n.acknowledge("a", strings.Repeat("x", journal.DefaultLimits.InPlaceBytes))
 	if _, err := mem.Stat(firstFile); err == nil {
 		t.Error("the journal has a file")
 	}

@@ -16,8 +16,6 @@ type Segment interface {
 	ReadLog(b []byte, position int64) error
 	// SyncLog makes the file's bytes durable. Once it has failed, it always fails.
 	SyncLog() error
-	// EndPeriod writes the bytes that are only in memory to the file.
-	EndPeriod() error
 	// LogOpens changes when the file is opened again. SyncLog can then miss an earlier failed write.
 	LogOpens() uint32
 	// CheckLog returns an error unless the bytes [from, to) are intact.

@@ -57,7 +57,6 @@ func start(fs vfs.FS, changes ...func(*journal.Options)) *node {
 	o := journal.Options{
 		FS: fs, Dir: dataDir, Limits: smallLimits, InOrder: true, SyncVolume: dir.SyncVolumeFor, Ended: func(error) {},
 		Background: func(work func()) { n.queued = append(n.queued, work) },
-		Buffers:    &segment.Buffers{Bytes: 1000}, // they are used only on a disk that reserves
 	}
 	for _, change := range changes {
 		change(&o)

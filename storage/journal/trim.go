@@ -9,15 +9,10 @@ import "cmp"
 //     cuts off what newer frames have not overwritten since the first. Under load that is little.
 //   - On a disk that is nearly full, the logs need the space. So the files are emptied.
 //
-// It also writes the segments' buffers, so that other programs see those records, and an idle log has none.
-//
 // An error that is vfs.Passing is not final.
 func (s *Syncer) Trim() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err := s.writeBuffersLocked(); err != nil {
-		return err
-	}
 	tooLarge := s.tooLargeLocked()
 	if tooLarge {
 		// Frames that come meanwhile stay, or this would not end under load.
@@ -36,25 +31,6 @@ func (s *Syncer) Trim() error {
 		s.files[i].fresh = s.files[i].used
 	}
 	return s.err
-}
-
-// writeBuffersLocked finds the buffers through the frames: a sync in place has written all others.
-func (s *Syncer) writeBuffersLocked() error {
-	if s.o.Buffers == nil || s.err != nil {
-		return s.err
-	}
-	var segments []Segment
-	for _, one := range s.current.shares { // the other file's retirement is due, and writes its own
-		segments = append(segments, one.extents[len(one.extents)-1].segment)
-	}
-	return s.attemptLocked(func() error {
-		for _, segment := range segments {
-			if err := segment.EndPeriod(); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
 }
 
 // tooLargeLocked reports whether a file has twice the size to which it could grow now. Without that

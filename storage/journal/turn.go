@@ -8,7 +8,7 @@ import "cmp"
 func (s *Syncer) placeLocked(r *round) {
 	s.placing = true
 	size, first := int64(wholeBlocks(r.header.length)), s.current
-	fits := (first.used == 0 || first.used+size <= s.limit(first, size)) && s.makeRoomLocked(size)
+	fits := (first.used == 0 || first.used+size <= s.limit(first)) && s.makeRoomLocked(size)
 	if !fits && first.used > 0 {
 		fits = s.turnLocked() == nil && s.makeRoomLocked(size)
 	}
@@ -32,9 +32,9 @@ func (s *Syncer) placeLocked(r *round) {
 	}
 }
 
-func (s *Syncer) limit(f *file, frameBytes int64) int64 {
+func (s *Syncer) limit(f *file) int64 {
 	limits := &s.o.Limits
-	return min(max(limits.FileBytes+limits.BytesPerLog*int64(len(f.shares)), limits.FramesPerFile*frameBytes), limits.MaxFileBytes)
+	return min(limits.FileBytes+limits.BytesPerLog*int64(len(f.shares)), limits.MaxFileBytes)
 }
 
 // makeRoomLocked reports whether the current file can take a frame of that size.

@@ -124,7 +124,7 @@ func (l *Log) appendBatchLocked(b record.Batch, epoch record.LeaderEpoch, o appe
 		l.epochs.Assign(epoch, base)
 	}
 	active := l.last()
-	if err := l.writeLocked(active, b, c); err != nil {
+	if err := active.Append(b, c.IndexIntervalBytes); err != nil {
 		return info, l.failed("append", err)
 	}
 	if err := l.applyLocked(b, active); err != nil {
@@ -177,7 +177,6 @@ func (l *Log) appendedLocked(bytes int, end int64) {
 	if l.syncing.Load() {
 		active := l.last()
 		l.journal.Appended(active, active.Size()-int64(bytes), active.Size(), end)
-		l.dropPagesLocked(int64(bytes))
 	}
 	if len(l.removals) > 0 && l.removals[0].atMs <= l.nowMs {
 		if err := l.removePendingLocked(l.nowMs); err != nil {

@@ -270,19 +270,3 @@ func (s *Segment) eachFrom(offset int64, f func(header record.Batch, at Location
 		}
 	}
 }
-
-// DropPages frees the page cache of the batches that end at least keptBytes before an offset. It is
-// only advice to the kernel, so it has no error.
-func (s *Segment) DropPages(offset, keptBytes int64) {
-	const folioBytes = 2 << 20 // the kernel keeps a group of pages that the range covers only in part
-	end, err := s.FindEnd(offset, s.Size())
-	from, to := s.droppedTo.Load(), (end-keptBytes)/folioBytes*folioBytes
-	if err != nil || to <= from {
-		return
-	}
-	if f := s.log.tryAcquire(); f != nil {
-		defer s.log.release()
-		s.droppedTo.Store(to)
-		vfs.DropPages(f, from, to-from)
-	}
-}

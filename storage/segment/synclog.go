@@ -11,9 +11,6 @@ import (
 
 // SyncLog makes the batches appended so far durable. The file must exist. After one failed sync, all fail.
 func (s *Segment) SyncLog() error {
-	if err := s.WriteBuffer(); err != nil { // outside the guard, because this may be repeated
-		return err
-	}
 	f, err := s.log.acquire()
 	if err != nil {
 		return err

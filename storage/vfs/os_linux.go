@@ -35,7 +35,11 @@ func skipAccessTimes(f *os.File) {
 // takes one system call and, on a disk with forced unit access, no flush of its cache. It returns nil
 // on other file systems than ext4 and XFS, which may ignore the flags, and on disks with large sectors.
 func openDirect(name string, flag int, perm fs.FileMode) *os.File {
-	if !writesInPlace(path.Dir(name)) {
+	var mount unix.Statfs_t
+	if unix.Statfs(path.Dir(name), &mount) != nil {
+		return nil
+	}
+	if kind := uint32(mount.Type); kind != unix.EXT4_SUPER_MAGIC && kind != unix.XFS_SUPER_MAGIC {
 		return nil
 	}
 	f, err := os.OpenFile(name, flag|unix.O_DIRECT|unix.O_DSYNC, perm)
