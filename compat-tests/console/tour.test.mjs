@@ -36,9 +36,9 @@ step('isr', async (tab, run) => {
   assert.match(await run('Send with acks=all'), /offset 0/)
   await run('Stall the follower')
   assert.match(await run('Send with acks=1'), /offset 1/)
-  await until(async () => { // the leader has a record that the follower lacks, before the ISR shrinks
+  await until(async () => { // the follower that lacks the record has left the ISR
     const replicas = await tab.page.locator('.replica').allTextContents()
-    return replicas.includes('leader2') && replicas.includes('follower1')
+    return replicas.includes('leader2') && replicas.includes('follower2') && replicas.some((r) => /(?<!follower)1$/.test(r))
   })
   await tab.sees('left the ISR of tour.isr-0')
   await tab.row('record 2').waitFor()

@@ -83,8 +83,8 @@ export const LESSONS = [
     label: 'Replication',
     title: 'A record is committed when the ISR has it',
     text: `The high watermark passes a record once all in-sync replicas (the ISR) have copied it, and only then can
-      consumers read it. Slow a follower and compare: acks=all waits for the commit, acks=1 for a second at most. A
-      follower that stalls for longer than five seconds is dropped from the ISR, so that commits can continue.`,
+      consumers read it. Slow a follower and compare. With acks=all, a write waits until that follower has it or has
+      lagged for five seconds and left the ISR. With acks=1, the follower has to leave after about a second.`,
     actions: {
       'Slow a follower': delaysFollower(SLOW_FOLLOWER_MS),
       'Send with acks=all': sends(),
