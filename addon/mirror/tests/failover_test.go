@@ -136,6 +136,7 @@ func TestFailover_GoesBackToAPrimaryThatHasOffloaded(t *testing.T) {
 				upload()
 				primary.suffer(dataDisks, primary.IDs())
 				primary.recoverFrom(dataDisks, primary.IDs())
+				primary.Pass(5 * time.Second) // after an outage, a broker looks for the list of remote segments only that often
 				l.Equal(committedValues(primary.Cluster, "t"), want)
 			})
 		})
