@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"slices"
 
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"
@@ -206,6 +207,7 @@ func (s *survey) checkBatch(name string, b record.Batch, at segment.Location) {
 		// Either this batch or the control batch before it has the wrong epoch. Keep neither.
 		if n := len(s.intact) - 1; n >= 0 && s.intact[n].control {
 			s.intactEnd, s.intact = s.intact[n].baseOffset, s.intact[:n]
+			s.forgetEpochsFrom(s.intactEnd)
 		}
 		return
 	}
@@ -215,4 +217,13 @@ func (s *survey) checkBatch(name string, b record.Batch, at segment.Location) {
 		return
 	}
 	s.intact = append(s.intact, extent{name, at.Position, at.Position + at.Bytes, at.BaseOffset, b.IsControl()})
+}
+
+// forgetEpochsFrom keeps a wrong epoch out of the History, which would contradict that of every intact copy.
+func (s *survey) forgetEpochsFrom(offset int64) {
+	s.epochs = slices.DeleteFunc(s.epochs, func(e EpochStart) bool { return e.Offset >= offset })
+	s.epoch = s.snapshot.Epoch
+	if n := len(s.epochs); n > 0 {
+		s.epoch = max(s.epoch, s.epochs[n-1].Epoch)
+	}
 }

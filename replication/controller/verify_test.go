@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"sluice/protocol/ext/idepoch"
+	"sluice/protocol/record"
 	"sluice/storage/checkpoint"
 	"sluice/storage/vfs"
 	"sluice/storage/vfs/errorfs"
@@ -206,6 +207,26 @@ func TestSalvage_OnTheOnlyVoterSkipsIDsOnce(t *testing.T) {
 		stop()
 		if got := idepoch.Of(c.Image().NextProducerID()); got != 1 {
 			t.Errorf("run %d is in ID epoch %d", run, got)
+		}
+	}
+}
+
+// No checksum covers a batch's epoch. A recovery would take an intact copy for that of another quorum.
+func TestReadHistory_ADamagedEpochContradictsNoCopy(t *testing.T) {
+	base, _ := fourTopics(t, false)
+	intact, err := ReadHistory(base, "data")
+	if err != nil {
+		t.Fatal(err)
+	}
+	good := contents(t, base, metadataDir)[firstSegment]
+	const lastByteOfEpoch = 15
+	for at := 0; at < len(good); at += int(record.SizeOf([]byte(good[at:]))) {
+		content := []byte(good)
+		content[at+lastByteOfEpoch] ^= 0x55
+		fsys := base.CrashClone(vfs.CrashConfig{ProcessOnly: true})
+		write(t, fsys, firstSegment, string(content))
+		if got, err := ReadHistory(fsys, "data"); err != nil || got.Contradicts(intact) {
+			t.Errorf("the batch at byte %d: %+v beside %+v: %v", at, got, intact, err)
 		}
 	}
 }
