@@ -159,10 +159,6 @@ docs: ## regenerate the reference pages in docs/
 compat-report: ## regenerate docs/reference/compatibility.md and compat-tests/audit.md from the recorded outcomes
 	cd compat-tests && go run ./suites report
 
-.PHONY: charts
-charts: ## draw the charts of docs/reference/performance.md from its tables; needs gnuplot
-	tools/charts/draw
-
 .PHONY: console-types
 console-types: ## regenerate the front end's types from the routes of /api/v1
 	UPDATE_CONSOLE_TYPES=1 go test -vet=off -count=1 ./addon/console/tests -run TestConsoleTypes
