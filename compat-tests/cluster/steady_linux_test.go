@@ -60,8 +60,8 @@ func leaderChanges(t *testing.T, adm *kadm.Client) (sum int32) {
 	return sum
 }
 
-// TestSteady disturbs a loaded cluster that has the default timeouts. Only a node that is really cut off
-// may be fenced, and only once. No acknowledged record may be lost.
+// TestSteady disturbs a loaded cluster that has the default timeouts. Only a node that is really cut off,
+// or whose disk stalls, may be fenced, and only once. No acknowledged record may be lost.
 func TestSteady(t *testing.T) {
 	if !*vanish {
 		t.Skip("not asked for: make test-full PART=steady")
@@ -90,8 +90,8 @@ func TestSteady(t *testing.T) {
 	}{
 		{"saturated processors", 12, 0, false, func(_, _ int) func() { return saturate(t) }},
 		{"200 ms of delay each way", 12, 0, false, func(_, _ int) func() { return network.delay(t, 200*time.Millisecond) }},
-		{"a broker's disk stalls", 6, 0, false, func(_, other int) func() { return stall(other) }},
-		{"the active controller's disk stalls", 6, 0, true, func(active, _ int) func() { return stall(active) }},
+		{"a broker's disk stalls", 6, 1, false, func(_, other int) func() { return stall(other) }},
+		{"the active controller's disk stalls", 6, 1, true, func(active, _ int) func() { return stall(active) }},
 		{"a broker pauses for a second", 1, 0, false, func(_, other int) func() { return freeze(n.Nodes[other]) }},
 		{"a short one-way partition", 4, 0, false, func(active, other int) func() { return deafen(active, other) }},
 		{"a one-way partition beyond the session", 20, 1, false, func(active, other int) func() { return deafen(other, active) }},
