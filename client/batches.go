@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -33,10 +34,11 @@ func DecodeBatches(options kgo.ProcessFetchPartitionOpts, p *kmsg.FetchResponseT
 		restoreTimestamps(decoded.Records, p.RecordBatches)
 		return decoded.Records, next, nil
 	}
-	// Otherwise the user would get kgo's advice, which names functions of that library.
+	// kgo's errors advise calling its own functions, so a part of a batch is left to the caller, and any
+	// other error is unwrapped.
 	_, _, err = record.Split(p.RecordBatches)
 	if corrupt, ok := errors.AsType[*record.Corrupt](err); ok && corrupt.Incomplete {
-		return nil, next, nil
+		return nil, next, kerr.ErrorForCode(p.ErrorCode)
 	}
 	return nil, next, cmp.Or(errors.Unwrap(decoded.Err), decoded.Err)
 }

@@ -147,3 +147,10 @@ func TestLeadersRetry_EndsAtAFinalError(t *testing.T) {
 		})
 	}
 }
+
+func TestDecodeBatches_ReturnsThePartitionsError(t *testing.T) {
+	refused := &kmsg.FetchResponseTopicPartition{ErrorCode: kerr.NotLeaderForPartition.Code}
+	if _, _, err := DecodeBatches(logread.Fetch{}.Options(), refused); !errors.Is(err, kerr.NotLeaderForPartition) {
+		t.Error(err)
+	}
+}

@@ -135,7 +135,9 @@ func (p *planner) checkUnset(ctx context.Context, k configKind, r setup.Resource
 	}
 	known, err := client.TopicConfigs(ctx, p.Kafka, "describe the configs of topic "+r.Name, r.Name, r.Unset...)
 	for _, key := range r.Unset {
-		if _, found := known[key]; !found && err == nil {
+		_, listed := known[key]
+		unlisted := strings.HasPrefix(key, "internal.") // Kafka describes those only while they are set
+		if !listed && !unlisted && err == nil {
 			err = p.refuse(r.Place, "a topic has no config %q", key)
 		}
 	}

@@ -188,7 +188,7 @@ func TestApply_RefusesANullForAMisspeltConfig(t *testing.T) {
 		w.apply("topics: [{name: t}]")
 		_, err := w.plan("topics: [{name: t, configs: {retension.ms: null}}]")
 		w.Contains(err, `no config "retension.ms"`)
-		w.equal(w.apply("topics: [{name: t, configs: {retention.ms: null, sluice.sync.enable: null, "+schemas.Value.Config()+": null}}]"), "")
+		w.equal(w.apply("topics: [{name: t, configs: {retention.ms: null, internal.segment.bytes: null, sluice.sync.enable: null, "+schemas.Value.Config()+": null}}]"), "")
 	})
 }
 

@@ -248,7 +248,8 @@ func (p *parser) checkName(at *jsontree.Value, text string) error {
 	if valid || p.stored {
 		return nil
 	}
-	return p.errorf(at, "%q is not a valid name: use letters, digits and _, and no digit first; a subject takes it after `sluice schema compatibility SUBJECT --validate-new-schemas=false`", schema.Abbreviate(text))
+	return p.errorf(at, "%q is not a valid name: use letters, digits and _, and no digit first; a subject whose config validateNewSchemas is false "+
+		"takes it, as after `sluice schema compatibility SUBJECT --validate-new-schemas=false`", schema.Abbreviate(text))
 }
 
 var errLongName = schema.Exceeded("a name is longer than %d bytes", schema.MaxNameBytes)
