@@ -105,7 +105,8 @@ const (
 //  1. Step down for a peer that the controller has more reason to trust. That needs no comparison, so
 //     no wait.
 //  2. Wait for the silent peers, since any of them may have the best log. If one stays silent, a known
-//     loss waits for the operator. An unverified log goes on without that peer, unless it is Alone.
+//     loss waits for the operator. An unverified log goes on without that peer, unless it is Alone or
+//     unheard.
 //  3. Only then compare the logs.
 func (v View) Decide() (Action, partition.BrokerID) {
 	seconded := v.seconded()
@@ -115,7 +116,7 @@ func (v View) Decide() (Action, partition.BrokerID) {
 		return StepDown, partition.NoBroker
 	case waiting && v.WaitedMs < v.TimeoutMs:
 		return Wait, partition.NoBroker
-	case waiting && (v.Doubt > Unverified || v.aloneAmong(func(p Peer) bool { return p.Reported })):
+	case waiting && (v.Doubt > Unverified || v.unheard() || v.aloneAmong(func(p Peer) bool { return p.Reported })):
 		return StepDown, partition.NoBroker
 	}
 	if id := v.best(); id != partition.NoBroker {
@@ -146,6 +147,12 @@ func (v View) Refuter() partition.BrokerID {
 // that are down.
 func (v View) seconded() bool {
 	return v.Vouched && v.countPeers(func(p Peer) bool { return p.Reported && p.Log.LogEndOffset >= v.CommittedEnd }) >= max(1, v.MinInSync-1)
+}
+
+// unheard reports whether no peer has reported although one could. This broker is then probably the one
+// that is cut off. If it led with a short log, the peers would truncate once they reach it.
+func (v View) unheard() bool {
+	return v.anyPeer(func(p Peer) bool { return p.Serving && p.Online }) && !v.anyPeer(func(p Peer) bool { return p.Reported })
 }
 
 // Alone reports whether an eligible peer is down, and too few others are up to check a Vouched log. If

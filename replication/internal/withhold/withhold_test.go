@@ -13,6 +13,7 @@ func TestDecide(t *testing.T) {
 		return Peer{ID: id, Serving: true, Reported: true, Log: partition.Position{LastEpoch: epoch, LogStartOffset: start, LogEndOffset: end}}
 	}
 	longer, silent, down := peer(2, 5, 0, 200), Peer{ID: 3, Serving: true}, Peer{ID: 3}
+	unreachable := Peer{ID: 3, Serving: true, Online: true}
 	outdated := Peer{ID: 3, Log: peer(3, 7, 300, 400).Log} // from before its broker restarted
 	for name, test := range map[string]struct {
 		view      View
@@ -28,6 +29,9 @@ func TestDecide(t *testing.T) {
 		"peer silent too long":        {view: View{Doubt: Short, WaitedMs: 10, Peers: []Peer{longer, silent}}, want: StepDown},
 		"unverified waits":            {view: View{Doubt: Unverified, Peers: []Peer{down}}, want: Wait},
 		"unverified times out":        {view: View{Doubt: Unverified, WaitedMs: 10, Peers: []Peer{down}}, want: Lead},
+		"no peer is heard":            {view: View{Doubt: Unverified, WaitedMs: 10, Peers: []Peer{down, unreachable}}, want: StepDown},
+		"one peer is heard":           {view: View{Doubt: Unverified, WaitedMs: 10, Peers: []Peer{peer(2, 5, 0, 100), unreachable}}, want: Lead},
+		"the peer's disk has failed":  {view: View{Doubt: Unverified, WaitedMs: 10, Peers: []Peer{silent}}, want: Lead},
 		"equal log":                   {view: View{Doubt: Damaged, Peers: []Peer{peer(2, 5, 0, 100)}}, want: Lead},
 		"longer but diverged":         {view: View{Doubt: Damaged, Peers: []Peer{peer(2, 4, 0, 900)}}, want: Lead},
 		"peer ends after the gap":     {view: View{Doubt: Damaged, CommittedEnd: 300, Peers: []Peer{longer}}, want: Lead},
