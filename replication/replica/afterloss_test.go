@@ -175,6 +175,7 @@ func TestAfterLoss_AFollowerThatHasCaughtUpLacksNothing(t *testing.T) {
 // The stop stores that the log is unverified, which is no evidence of a loss.
 func TestAfterLoss_AStopAfterAKillAddsNoLoss(t *testing.T) {
 	w := newLeaderless(t, 1, 2)
+	w.apply(&logrecord.BrokerRegistrationChangeRecord{BrokerID: 2, BrokerEpoch: 1, Fenced: 1})
 	w.crash(kill)
 	w.restart()
 	w.apply(election(1))
