@@ -9,6 +9,7 @@ import (
 
 	"sluice/addon/queue"
 	"sluice/internal/units"
+	"sluice/protocol/ext/queuewire"
 )
 
 // Queue waits until a queue has no unfinished record. Dead letters do not count.
@@ -41,7 +42,9 @@ func queueWithout(ctx context.Context, c cluster, name string, count func(queue.
 		return nil, err
 	}
 	for _, p := range d.Partitions {
-		if p.Problem != "" {
+		// A group that delays the deletion of finished jobs changes no count.
+		onlyHeld := len(p.Problems) == 1 && p.Problems[0].Reason == queuewire.DeletionHeld
+		if p.Problem != "" && !onlyHeld {
 			return nil, fmt.Errorf("queue %s cannot be counted: %s", name, p.Problem)
 		}
 	}
