@@ -311,7 +311,7 @@ acls: [{user: leaver, allow: consume, topics: t, groups: g}]`)
 				w = s.start(disks)
 				w.apply(`
 schemas: [{subject: late, schema: '"long"'}]
-topics: [{name: t, partitions: 2, configs: {retention.bytes: 1000000000}}, {name: late, values: [v], configs: {` + tiered + `}}]
+topics: [{name: t, partitions: 2, configs: {max.message.bytes: 1000000000, retention.bytes: 777777777}}, {name: late, values: [v], configs: {` + tiered + `}}]
 users: [{name: joiner, password-env: PASSWORD}]
 acls: [{user: joiner, allow: consume, topics: late, groups: h}]`)
 				w.Must(w.Admin.AlterUserSCRAMs(w.Context(), []kadm.DeleteSCRAM{{User: "leaver", Mechanism: kadm.ScramSha256}}, nil))
@@ -336,7 +336,7 @@ acls: [{user: joiner, allow: consume, topics: late, groups: h}]`)
 				w.Equal(fmt.Sprint(w.committed("t", 0), w.committed("t", 1), w.committed("late", 0)), "[0=a 1=b] [0=c] [0=v]")
 				w.Equal(fmt.Sprint(w.position("g", "t"), w.position("h", "late"), w.register("late", `"long"`)), "2 1 2")
 				export := w.export()
-				for text, wanted := range map[string]bool{"joiner": true, "1000000000": true, "leaver": false, "unwanted": false} {
+				for text, wanted := range map[string]bool{"joiner": true, "1000000000": true, "777777777": false, "leaver": false, "unwanted": false} {
 					if strings.Contains(export, text) != wanted {
 						t.Errorf("%s should be there: %v\n%s", text, wanted, export)
 					}

@@ -61,9 +61,13 @@ func (p *Plan) findMissingMetadata() backup.RepairScope {
 			t.Configs = p.live[t.ID].Configs // or a deferred config would come back
 		}
 	}
+	security := states.Security()
+	var defaults map[string]string
+	security.Add, defaults = p.withoutShorterDefaults(security.Add)
 	var undeleted []string
 	if p.Age == Behind {
 		p.TopicChanges, undeleted = states.TopicChanges()
+		p.TopicChanges = p.withoutShorterRetention(p.TopicChanges, defaults)
 	}
 	for _, change := range p.TopicChanges {
 		p.miss(backup.Missing{Kind: backup.MissingTopic, Topic: change.Name}, "%s", change)
@@ -71,7 +75,6 @@ func (p *Plan) findMissingMetadata() backup.RepairScope {
 	if len(undeleted) > 0 {
 		p.Report.Lose("the deletion of these topics, which you can repeat: %s", backup.Some(undeleted))
 	}
-	security := states.Security()
 	p.Revoke = security.Revoke
 	if len(security.Add) > 0 {
 		p.miss(backup.Missing{Kind: backup.MissingSecurity}, "credentials, ACLs, quotas and configs: %d", len(security.Add))
