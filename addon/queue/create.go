@@ -53,9 +53,8 @@ type creation struct {
 	// sawNone is set by an attempt that finds no queue. One that a later attempt finds was created meanwhile.
 	sawNone bool
 	// Each attempt sets the other fields.
-	hadSource  bool // the queue's topic existed before it
-	holdsTopic bool // it calls holdTopic
-	atEnd      bool // the queue is to skip the records of that topic
+	hadSource bool // the queue's topic existed before it
+	atEnd     bool // the queue is to skip the records of that topic
 	// from is where the last attempt would start the queue, or nil for the start of the log.
 	from    *position
 	created []kmsg.CreateTopicsResponseTopic
@@ -84,7 +83,6 @@ func (c *creation) attempt(ctx context.Context) error {
 		return err
 	}
 	d := definition{configs: replacing(c.spec.Name, found.earlierConfigs(), configs)}
-	c.holdsTopic = false
 	if err := c.planTopics(ctx, found, &d); err != nil {
 		return err
 	}
@@ -100,11 +98,6 @@ func (c *creation) attempt(ctx context.Context) error {
 		}
 		// Only the caller whose write creates the queue may move a group that another has started.
 		c.from.Reset = !defined
-	}
-	if c.holdsTopic { // first, because a repeated command leaves an existing queue alone
-		if err := c.holdTopic(ctx); err != nil {
-			return err
-		}
 	}
 	c.created, err = c.define(ctx, d)
 	return err

@@ -54,7 +54,7 @@ func SpecOf(d Description) Spec {
 func (s *Spec) AdoptTopicConfigs(configs map[string]string) bool {
 	trial := Spec{Name: s.Name, DeleteOnAck: configs[queuewire.DeleteOnAck] == "true"}
 	implied := trial.sourceConfigs()
-	for _, key := range append(slices.Collect(maps.Keys(implied)), retentionKey) {
+	for key := range implied {
 		if _, set := configs[key]; !set {
 			return false
 		}

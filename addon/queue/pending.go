@@ -15,7 +15,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/client"
-	"sluice/client/retention"
 	"sluice/protocol/ext/queuewire"
 )
 
@@ -160,7 +159,7 @@ func (c *Client) Update(ctx context.Context, name string, configs map[string]str
 // PendingDeleteOnAck returns the configs with which the queue's topic follows s.DeleteOnAck. current are those
 // that are set on the topic. It fails only to turn that on where the topic is not the queue's own, since others may
 // need its records.
-func (c *Client) PendingDeleteOnAck(ctx context.Context, s Spec, current map[string]string) (map[string]string, error) {
+func PendingDeleteOnAck(s Spec, current map[string]string) (map[string]string, error) {
 	stated := s.DeleteOnAck || s.Stated&FieldDeleteOnAck != 0
 	if !stated || s.DeleteOnAck == client.SameValue("true", current[queuewire.DeleteOnAck]) {
 		return nil, nil
@@ -172,16 +171,8 @@ func (c *Client) PendingDeleteOnAck(ctx context.Context, s Spec, current map[str
 			s.parts().Topic, queuewire.DeleteOnAck)
 	case s.DeleteOnAck:
 		configs = deleteOnAckConfigs()
-	case own && current[retentionKey] == "-1" && s.TopicConfigs[retentionKey] == "": // it would keep finished jobs for ever
-		configs = map[string]string{queuewire.KeepFinishedMs: cmp.Or(c.DefaultRetentionMs(ctx), defaultRetentionMs)}
 	}
 	maps.DeleteFunc(configs, func(key, _ string) bool { return current[key] != "" })
 	configs[queuewire.DeleteOnAck] = strconv.FormatBool(s.DeleteOnAck)
 	return configs, nil
-}
-
-// DefaultRetentionMs returns the brokers' retention time, or "" if the caller may not read it.
-func (c *Client) DefaultRetentionMs(ctx context.Context) string {
-	_, broker := c.brokerConfigs(ctx)
-	return retention.DefaultMs(broker)
 }

@@ -22,9 +22,7 @@ type snapshot struct {
 type foundTopic struct {
 	exists  bool
 	configs map[string]string
-	// retention is the source of its retention.ms; 0 if unknown.
-	retention kmsg.ConfigSource
-	denied    error // why the caller may not read the configs
+	denied  error // why the caller may not read the configs
 }
 
 // snapshot leaves out the dead-letter topic if q has none.
@@ -43,7 +41,6 @@ func (c *Client) snapshot(ctx context.Context, q Created) (s snapshot, err error
 	}
 	for name, t := range topics {
 		t.configs, err = configsIn(response, kmsg.ConfigResourceTypeTopic, name)
-		t.retention = retentionSource(response, name)
 		if errors.Is(err, kerr.TopicAuthorizationFailed) {
 			t.denied = err
 			_, err = c.layout(ctx, name)
@@ -57,17 +54,6 @@ func (c *Client) snapshot(ctx context.Context, q Created) (s snapshot, err error
 	}
 	s.group, err = configsIn(response, kmsg.ConfigResourceTypeGroupConfig, q.Name)
 	return s, err
-}
-
-func retentionSource(response *kmsg.DescribeConfigsResponse, topic string) kmsg.ConfigSource {
-	for _, r := range response.Resources {
-		for _, c := range r.Configs {
-			if r.ResourceType == kmsg.ConfigResourceTypeTopic && r.ResourceName == topic && c.Name == retentionKey {
-				return c.Source
-			}
-		}
-	}
-	return kmsg.ConfigSourceUnknown
 }
 
 // isMissing reports whether an error means that no topic has a name.

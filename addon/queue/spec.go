@@ -232,24 +232,12 @@ const AcceptsDeadLetters = "errors.deadletterqueue.group.enable"
 const cleanupPolicyKey = "cleanup.policy"
 
 func deleteOnAckConfigs() map[string]string {
-	return map[string]string{queuewire.DeleteOnAck: "true", retentionKey: "-1", "segment.bytes": strconv.Itoa(deleteOnAckSegmentBytes)}
+	return map[string]string{queuewire.DeleteOnAck: "true", "segment.bytes": strconv.Itoa(deleteOnAckSegmentBytes)}
 }
 
-// MayHaveCreated reports whether a topic's own configs include those that Create gives a shared topic.
-func MayHaveCreated(configs map[string]string) bool {
-	for key, value := range (&Spec{Topic: "shared"}).sourceConfigs() {
-		if configs[key] != *value {
-			return false
-		}
-	}
-	return configs[retentionKey] == "-1"
-}
-
-// ChoosesTopicConfig reports whether the queue's own topic gets a config from Create or the broker, and not
-// from the defaults of all topics.
-func (s *Spec) ChoosesTopicConfig(name string) bool {
-	return s.sourceConfigs()[name] != nil || slices.Contains([]string{retentionKey, queuewire.KeepFinishedMs, queuewire.KeepUnfinished}, name)
-}
+// ChoosesTopicConfig reports whether the queue's own topic gets a config from Create, and not from the
+// defaults of all topics.
+func (s *Spec) ChoosesTopicConfig(name string) bool { return s.sourceConfigs()[name] != nil }
 
 // sourceConfigs returns the configs of a topic that Create makes.
 func (s *Spec) sourceConfigs() map[string]*string {

@@ -5,27 +5,25 @@ package queue
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"math"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/client"
+	"sluice/client/retention"
 	"sluice/protocol/ext/queuewire"
 )
 
 const (
 	retentionKey = "retention.ms"
-	// defaultRetentionMs is Kafka's, for a caller who may not read the broker's.
-	defaultRetentionMs = "604800000"
-
-	maxBytesKey = "max.message.bytes"
+	maxBytesKey  = "max.message.bytes"
 	// letterHeadroom is how much larger than the source's batches a dead letter may be.
 	letterHeadroom = 64 << 10
 )
@@ -56,68 +54,24 @@ func (c *creation) planTopics(ctx context.Context, found snapshot, d *definition
 			return err
 		}
 	}
-	return c.planRetention(found.source)
-}
-
-// planRetention keeps the retention of an existing topic from deleting the queue's unfinished jobs.
-func (c *creation) planRetention(topic foundTopic) error {
-	waits, decided := topic.configs[queuewire.KeepUnfinished]
-	deletes := strings.Contains(topic.configs[cleanupPolicyKey], "delete")
-	ttlMs, _ := strconv.ParseInt(c.spec.groupConfigs()[queuewire.TTLMs], 10, 64)
-	retentionMs, _ := strconv.ParseInt(topic.configs[retentionKey], 10, 64)
-	switch {
-	case strings.EqualFold(waits, "true"):
-		return nil
-	case decided, !deletes, topic.retention == kmsg.ConfigSourceDynamicTopicConfig:
-	case c.parts.Topic == c.parts.Name:
-		return nil // the brokers see to it
-	case topic.retention == kmsg.ConfigSourceDefaultConfig && (ttlMs == 0 || ttlMs > retentionMs):
-		c.holdsTopic = true
-		return nil
-	}
-	return c.spec.checkRetention(topic.configs)
-}
-
-// holdTopic makes the retention of a shared topic, which nobody has chosen, wait for its queues.
-func (c *creation) holdTopic(ctx context.Context) error {
-	topic := c.parts.Topic
-	altered, err := c.admin.AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: queuewire.KeepUnfinished, Value: new("true")}}, topic)
-	for _, t := range altered {
-		err = cmp.Or(err, refusal("alter the configs of "+topic, t.Err, &t.ErrMessage))
-	}
-	if errors.Is(err, kerr.TopicAuthorizationFailed) {
-		return fmt.Errorf("topic %s would delete unfinished jobs after a week; give the queue a TTL of at most that, or have %s set on the topic: %w",
-			topic, queuewire.KeepUnfinished, err)
-	}
-	return err
+	return c.checkRetention(ctx, found.source)
 }
 
 // planSource is planTopics if the queue's topic is missing. The validation tells it the broker's
-// defaults, on which the configs of both topics depend.
+// defaults, on which the configs of the dead-letter topic depend.
 func (c *creation) planSource(ctx context.Context, found snapshot, d *definition) error {
 	s, configs := &c.spec, c.spec.sourceConfigs()
-	topics := func(configs map[string]*string, effective map[string]string) []kmsg.CreateTopicsRequestTopic {
+	// The creator of a shared topic is its owner, and has asked for jobs that outlive the brokers' retention.
+	if longest := s.longestWait(); longest > 0 && c.parts.Topic != c.parts.Name && configs[retentionKey] == nil &&
+		client.Outlives(client.NewTopicConfigs(ctx, c.kafka, c.parts.Topic, cmp.Or(s.Replicas, -1)), longest) {
+		configs[queuewire.KeepUnfinished] = cmp.Or(configs[queuewire.KeepUnfinished], new("true"))
+	}
+	topics := func(effective map[string]string) []kmsg.CreateTopicsRequestTopic {
 		return slices.Insert(s.missingDeadLetters(found, effective), 0, s.newTopic(c.parts.Topic, s.Partitions, configs))
 	}
-	// Unless the queue has a retention time, the broker's applies only to finished records.
-	keepUnfinished := configs[retentionKey] == nil
-	trial := maps.Clone(configs)
-	if keepUnfinished {
-		trial[queuewire.KeepFinishedMs] = new("-1")
-	}
-	d.topics = topics(trial, nil)
+	d.topics = topics(nil)
 	effective, err := c.validate(ctx, d)
-	if keepUnfinished && errors.Is(err, kerr.InvalidConfig) { // the cluster may not know that config
-		keepUnfinished = false
-		d.topics = topics(configs, nil)
-		effective, err = c.validate(ctx, d)
-		err = cmp.Or(err, s.checkRetention(effective))
-	}
-	if keepUnfinished {
-		configs[queuewire.KeepFinishedMs] = new(cmp.Or(effective[retentionKey], defaultRetentionMs))
-		configs[retentionKey] = new("-1")
-	}
-	d.topics = topics(configs, effective)
+	d.topics = topics(effective)
 	return err
 }
 
@@ -176,17 +130,24 @@ func (c *Client) checkDeadLetters(ctx context.Context, s *Spec, found foundTopic
 	return nil
 }
 
-// checkRetention fails if a topic with these configs would delete records before their TTL or delay ends.
-func (s *Spec) checkRetention(source map[string]string) error {
-	var longestMs int64
-	for _, key := range []string{queuewire.TTLMs, queuewire.DelayMs} {
-		ms, _ := strconv.ParseInt(s.groupConfigs()[key], 10, 64) // 0 if unset; the broker validates it
-		longestMs = max(longestMs, ms)
-	}
-	retentionMs, _ := strconv.ParseInt(cmp.Or(source[retentionKey], "-1"), 10, 64) // unset if the caller may not read it
-	if retentionMs < 0 || retentionMs >= longestMs || source[cleanupPolicyKey] == "compact" {
+// longestWait returns the longer of the TTL and the delay, or 0. The broker validates them.
+func (s *Spec) longestWait() time.Duration {
+	ttlMs, _ := strconv.ParseInt(s.groupConfigs()[queuewire.TTLMs], 10, 64)
+	delayMs, _ := strconv.ParseInt(s.groupConfigs()[queuewire.DelayMs], 10, 64)
+	return time.Duration(max(ttlMs, delayMs)) * time.Millisecond
+}
+
+// checkRetention fails if an existing topic would delete records before their TTL or delay ends.
+func (c *creation) checkRetention(ctx context.Context, topic foundTopic) error {
+	longestMs := c.spec.longestWait().Milliseconds()
+	if longestMs == 0 || topic.denied != nil {
 		return nil
 	}
-	return fmt.Errorf("topic %s has %s=%d, which would delete records before their TTL or delay of %d ms ends; raise it, or set %s=true",
-		s.parts().Topic, retentionKey, retentionMs, longestMs, queuewire.KeepUnfinished)
+	name := c.parts.Topic
+	rule, err := retention.RuleOf(ctx, c.kafka, name, name == c.parts.Name)
+	if ms := rule.JobsMs(); err == nil && ms >= 0 && ms < longestMs {
+		return fmt.Errorf("topic %s has %s=%d, which would delete records before their TTL or delay of %d ms ends; raise it, or set %s=true",
+			name, retentionKey, ms, longestMs, queuewire.KeepUnfinished)
+	}
+	return ignore(err, kerr.UnknownTopicOrPartition) // that broker has yet to hear of the topic
 }

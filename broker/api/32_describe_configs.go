@@ -116,7 +116,8 @@ func (h *Handlers) describeResource(c *pipeline.Context, in *kmsg.DescribeConfig
 		if !exists {
 			return nil, &metadata.Error{Code: kerr.UnknownTopicOrPartition.Code}
 		}
-		entries := snapshot.ShowTopicDefaults(snapshot.DescribeTopicIn(image, name, wanted), t.ReplicationFactor())
+		queued := h.Shares != nil && h.Shares.Queued(name)
+		entries := snapshot.ShowTopicDefaults(snapshot.DescribeTopicIn(image, name, queued, wanted), t.ReplicationFactor())
 		builtIn := report.OfBuiltInRetention.From(func() bool { return snapshot.RetentionIsBuiltIn(own) })
 		return append(entries, describeReports(builtIn(wanted))...), nil
 	case metadata.BrokerResource:
@@ -126,7 +127,9 @@ func (h *Handlers) describeResource(c *pipeline.Context, in *kmsg.DescribeConfig
 		if rejected := h.checkBrokerName(name, "Unexpected broker id, expected %d or empty string, but received %s"); rejected != nil {
 			return nil, rejected
 		}
-		return append(snapshot.ShowBrokerDefaults(snapshot.DescribeBroker(wanted), image.DefaultReplicas()), describeReports(h.Reports.Describe(wanted))...), nil
+		stray := report.OfStrayReader.From(func() *report.StrayReader { return h.strayReader(c) })
+		reports := slices.Concat(describeReports(h.Reports.Describe(wanted)), describeReports(stray(wanted)))
+		return append(snapshot.ShowBrokerDefaults(snapshot.DescribeBroker(wanted), image.DefaultReplicas()), reports...), nil
 	case metadata.BrokerLoggerResource:
 		if name == "" {
 			return nil, invalidRequest("Broker id must not be empty")

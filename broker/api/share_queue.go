@@ -15,6 +15,7 @@ import (
 	"sluice/broker/share/persister"
 	"sluice/internal/auth/acl"
 	"sluice/protocol/ext/queuewire"
+	"sluice/protocol/ext/report"
 	"sluice/protocol/uuid"
 )
 
@@ -77,6 +78,17 @@ func reportHold(c *pipeline.Context, status *queuewire.Status) {
 	}
 	status.HeldBy = nil
 	status.Report(queuewire.DeletionHeld, "delete on ack keeps finished records for %s, which makes no progress", holder)
+}
+
+func (h *Handlers) strayReader(c *pipeline.Context) *report.StrayReader {
+	if h.Shares == nil {
+		return nil
+	}
+	stray := h.Shares.StrayReader()
+	if stray != nil && (!c.May(acl.Describe, acl.Group, stray.Group) || !c.May(acl.Describe, acl.Topic, stray.Topic)) {
+		return &report.StrayReader{Records: stray.Records}
+	}
+	return stray
 }
 
 // hintAtQueue tells the operator if a consumer was refused because its group ID names a queue. The

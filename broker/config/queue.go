@@ -74,17 +74,6 @@ func (b *Broker) QueueSweepIntervalMs() int32 {
 	return b.values.int32("sluice.queue.sweep.interval.ms")
 }
 
-// KeepFinishedMs returns the age from which a topic with these configs deletes the records that its
-// queues have finished, or -1 if it does not.
-func (b *Broker) KeepFinishedMs(overrides map[string]string) int64 {
-	return b.topicValue(topicTable.byName[queuewire.KeepFinishedMs], overrides).number
-}
-
-// DeletesFinished reports whether a topic with these configs deletes finished records, at once or by age.
-func (b *Broker) DeletesFinished(overrides map[string]string) bool {
-	return b.DeletesOnAck(overrides) || b.KeepFinishedMs(overrides) >= 0
-}
-
 // DeletesOnAck reports whether a topic with these configs deletes the records that its groups have
 // finished.
 func (b *Broker) DeletesOnAck(overrides map[string]string) bool {

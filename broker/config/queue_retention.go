@@ -1,54 +1,50 @@
 package config
 
-// Retention must not delete a queue's unfinished jobs only because a producer has created the topic before
-// the queue. So the retention time of such a topic acts as sluice.finished.retention.ms.
-
 import (
 	"maps"
 	"slices"
-	"strconv"
 
+	"sluice/protocol/ext/keep"
+	"sluice/protocol/ext/mirror"
 	"sluice/protocol/ext/owntopic"
 	"sluice/protocol/ext/queuewire"
 	"sluice/replication/metadata"
 )
 
-// KeepsUnfinished reports whether a topic's retention time waits for its queues. Only the queue of the
-// topic's own name has that effect unasked, or any reader could keep a shared topic from shrinking.
-func (b *Broker) KeepsUnfinished(image *metadata.Image, topic string) bool {
-	own := image.Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: topic})
-	if _, set := own[queuewire.KeepUnfinished]; set {
-		return b.topicValue(topicTable.byName[queuewire.KeepUnfinished], own).number == 1
-	}
-	group := image.Configs(metadata.ConfigResource{Type: metadata.GroupResource, Name: topic})
-	_, chosen := own["retention.ms"]
-	return len(group) > 0 && !chosen && !owntopic.Is(topic) && b.Queue(group) != nil
+// IsQueue reports whether a group is a queue.
+func (b *Broker) IsQueue(image *metadata.Image, group string) bool {
+	configs := image.Configs(metadata.ConfigResource{Type: metadata.GroupResource, Name: group})
+	return len(configs) > 0 && b.Queue(configs) != nil
 }
 
-// TopicOverrides returns a topic's own configs, in which KeepsUnfinished has taken effect.
-func (b *Broker) TopicOverrides(image *metadata.Image, topic string) map[string]string {
-	own := image.Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: topic})
-	if !b.KeepsUnfinished(image, topic) {
-		return own
-	}
-	retentionMs := b.topicValue(topicTable.byName["retention.ms"], own).number
-	if retentionMs < 0 || !slices.Contains(b.topicValue(topicTable.byName["cleanup.policy"], own).list, "delete") {
-		return own
-	}
-	if finishedMs := b.KeepFinishedMs(own); finishedMs >= 0 {
-		retentionMs = min(retentionMs, finishedMs)
-	}
-	effective := map[string]string{}
-	maps.Copy(effective, own)
-	effective["retention.ms"], effective[queuewire.KeepFinishedMs] = "-1", strconv.FormatInt(retentionMs, 10)
-	return effective
-}
-
-// DescribeTopicIn is DescribeTopic for an existing topic. It also shows that the retention waits for the
-// topic's queue, so that a mirror's copy does too.
-func (b *Broker) DescribeTopicIn(image *metadata.Image, topic string, wanted Wanted) []Entry {
+// Retention returns when a topic removes records by their age, if its cleanup policy has delete.
+func (b *Broker) Retention(image *metadata.Image, topic string) keep.Rule {
 	own := b.Shield(topic, image.Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: topic}))
-	if _, set := own[queuewire.KeepUnfinished]; set || !b.KeepsUnfinished(image, topic) {
+	return b.retention(own, !owntopic.Is(topic) && b.IsQueue(image, topic))
+}
+
+func (b *Broker) retention(own map[string]string, ownQueue bool) keep.Rule {
+	number := func(key string) int64 { return b.topicValue(topicTable.byName[key], own).number }
+	s := keep.Settings{
+		RetentionMs: number("retention.ms"), ChosenBy: keep.Brokers, OwnQueue: ownQueue,
+		FinishedMs: number(queuewire.KeepFinishedMs), Copy: own[mirror.MarkKey] != "",
+	}
+	if b.RetentionIsBuiltIn(own) {
+		s.ChosenBy = keep.Nobody
+	} else if own["retention.ms"] != "" {
+		s.ChosenBy = keep.Topic
+	}
+	if own[queuewire.KeepUnfinished] != "" {
+		s.Waits = new(number(queuewire.KeepUnfinished) == 1)
+	}
+	return keep.Of(s)
+}
+
+// DescribeTopicIn is DescribeTopic for an existing topic. If a queue reads the topic, it also shows that the
+// retention waits, so that a mirror's copy keeps the jobs too.
+func (b *Broker) DescribeTopicIn(image *metadata.Image, topic string, queued bool, wanted Wanted) []Entry {
+	own := b.Shield(topic, image.Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: topic}))
+	if !queued || own[queuewire.KeepUnfinished] != "" || !b.Retention(image, topic).WaitsForQueues {
 		return b.DescribeTopic(own, wanted)
 	}
 	implied := map[string]string{queuewire.KeepUnfinished: "true"}

@@ -1,5 +1,7 @@
 package config
 
+import "sluice/protocol/ext/keep"
+
 // Broker is an immutable snapshot of the broker's configuration. A dynamic change creates a new one
 // (WithDynamic).
 //
@@ -209,7 +211,7 @@ type Topic struct {
 	SchemaValidation                          *SchemaValidation // nil if the topic has none
 	RetentionBytes                            int64             // -1: unlimited
 	RetentionMs                               int64             // -1: unlimited
-	RetentionIsBuiltIn                        bool              // neither the topic nor the broker sets RetentionMs
+	Retention                                 keep.Rule         // as if no queue had the topic's name; see Broker.Retention
 	SegmentBytes                              int
 	SegmentIndexBytes                         int
 	SegmentJitterMs                           int64

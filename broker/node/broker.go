@@ -29,11 +29,13 @@ import (
 	"sluice/broker/share/heartbeat"
 	"sluice/broker/share/persister"
 	"sluice/broker/share/shareadmin"
+	"sluice/broker/share/sweep"
 	"sluice/broker/txnflow"
 	"sluice/internal/clock"
 	"sluice/internal/memory"
 	"sluice/internal/wake"
 	"sluice/protocol/kafkaversion"
+	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
 	"sluice/replication/fetcher"
 	"sluice/replication/metadata"
@@ -53,6 +55,7 @@ type role struct {
 	transactions   *coordhost.Transactions
 	shareStates    *coordhost.ShareStates
 	shares         *share.Leader
+	sweeper        *sweep.Sweeper
 	shareOffsets   *shareadmin.Offsets
 	state          *topiclog.Table // of the services
 	stateChanged   wake.Signal     // notified when this broker, as its leader, has updated state
@@ -152,6 +155,7 @@ func (n *Node) openPartitions() {
 		AssignDirectories: isrController{n.channel}.assignDirectories,
 		Broker:            n.settings.ReplicaBroker,
 		Topic:             n.settings.ReplicaTopic,
+		NeededFrom:        func(topic string, id topicpartition.Key) int64 { return n.shares.NeededFrom(topic, id) },
 		Changed:           func(serial uint64) { n.waiting.Changed(delayed.Key(serial)) },
 		ChangedTogether:   n.changedTogether,
 		InMemory:          n.options.Ephemeral,

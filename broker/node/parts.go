@@ -11,6 +11,7 @@ import (
 	"sluice/broker/security/authn"
 	"sluice/broker/security/authz"
 	"sluice/broker/share"
+	"sluice/broker/share/sweep"
 	"sluice/replication/controller"
 	"sluice/replication/metadata"
 	"sluice/replication/replica"
@@ -70,6 +71,9 @@ func (n *Node) Transactions() *coordhost.Transactions { return n.transactions }
 
 // ShareStates returns the share coordinator.
 func (n *Node) ShareStates() *coordhost.ShareStates { return n.shareStates }
+
+// Sweeper returns the service that sweeps the queues. The node must be a broker that has started.
+func (n *Node) Sweeper() *sweep.Sweeper { return n.sweeper }
 
 // Shares returns the leader of the share partitions. The node must be a broker.
 func (n *Node) Shares() *share.Leader { return n.shares }

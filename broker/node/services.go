@@ -45,6 +45,7 @@ func (n *Node) brokerServices(upgrade *lifecycle.FeatureUpgrade) []serviceRow {
 	sweeper := sweep.New(n.shares, n.shareOffsets.Queues.Readers)
 	sweeper.Unchecked = n.offsetChecks.Unchecked
 	sweeper.Lull = n.newLull()
+	n.sweeper = sweeper
 	growth := &autocreate.Growth{Creator: n.topicCreator()}
 	releases := lifecycle.PeerReleases{Self: n.nodeID(), Image: n.controller.Image, Peers: n.newPeers("releases")}
 	return []serviceRow{

@@ -70,6 +70,7 @@ type Leader struct {
 	sizableQueues atomic.Int64 // the groups whose indexBytes are at least sizableBytes
 	indexMemory   *memory.Pool // constant; charged for indexBytes; nil without UseMemory
 
+	needs            atomic.Pointer[Needs]                       // as of the last complete sweep; nil before it
 	holds            atomic.Pointer[map[topicpartition.Key]Hold] // as of the last sweep; nil before it
 	hints            hintLimiter
 	excerpts         excerpt.Cache
@@ -249,11 +250,10 @@ func (l *Leader) reconfigure(d *metadata.Delta) {
 		switch {
 		case r.Type == metadata.BrokerResource:
 			all = true
-			l.queuesConfigured.Notify() // a topic may now inherit a retention that waits for queues
 		case r.Type == metadata.GroupResource:
 			affected = append(affected, l.loadedOf(r.Name)...)
 			l.queuesConfigured.Notify()
-		case l.Config().DeletesFinished(l.Config().TopicOverrides(d.Next, r.Name)):
+		case l.Config().DeletesOnAck(d.Next.Configs(r)):
 			l.queuesConfigured.Notify()
 		}
 	}

@@ -43,35 +43,6 @@ func offsetAt(replica backend.Replica, epoch record.LeaderEpoch, timestampMs int
 	return found.Offset, replicaError(searchErr)
 }
 
-// FirstYounger returns the first offset whose record is no older than an age, or the log's end.
-func (l *Leader) FirstYounger(replica backend.Replica, epoch record.LeaderEpoch, ageMs int64) (int64, error) {
-	// judge applies to all records the lead of the one at an offset. The lead grows with the offset,
-	// so the records up to that one look no older than they are.
-	judge := func(offset int64) (int64, error) {
-		nowMs := l.Clock.NowMs()
-		if l.LogTime != nil {
-			nowMs -= l.LogTime.LeadMs(replica, offset)
-		}
-		return offsetAt(replica, epoch, max(0, nowMs-ageMs))
-	}
-	low := replica.LogStartOffset()
-	high, err := judge(low)
-	if l.LogTime == nil {
-		return high, err
-	}
-	for low < high && err == nil {
-		middle := low + (high-low)/2
-		var young int64
-		young, err = judge(middle)
-		if young > middle {
-			low = middle + 1
-		} else {
-			high = middle
-		}
-	}
-	return low, err
-}
-
 func (l *Leader) logNowMs() int64 {
 	if l.LogTime == nil {
 		return l.Clock.NowMs()

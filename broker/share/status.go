@@ -10,7 +10,9 @@ import (
 	"sluice/broker/config"
 	"sluice/broker/share/delivery"
 	"sluice/protocol/ext/queuewire"
+	"sluice/protocol/ext/report"
 	"sluice/protocol/topicpartition"
+	"sluice/replication/metadata"
 )
 
 // longTransaction is how long an open transaction may hold a queue up before that is a problem.
@@ -41,10 +43,21 @@ type Hold struct {
 	Group, Topic string
 	Offset       int64 // the group's position
 	Records      int64 // from there on, which another group has finished
+	Stray        bool  // it has no members and is no queue
 }
 
 // SetHolds replaces the holds that the status and the metrics report. The caller must not modify them.
 func (l *Leader) SetHolds(holds map[topicpartition.Key]Hold) { l.holds.Store(&holds) }
+
+// StrayReader returns the stray reader that keeps the most records in a partition, or nil.
+func (l *Leader) StrayReader() (stray *report.StrayReader) {
+	for _, h := range l.currentHolds() {
+		if h.Stray && (stray == nil || h.Records > stray.Records) {
+			stray = &report.StrayReader{Group: h.Group, Topic: h.Topic, Records: h.Records}
+		}
+	}
+	return stray
+}
 
 func (l *Leader) currentHolds() map[topicpartition.Key]Hold {
 	if holds := l.holds.Load(); holds != nil {
@@ -151,15 +164,14 @@ func (p *sharePartition) checkRetentionLocked(status *queuewire.Status) {
 	}
 }
 
-// retentionMsLocked returns the age at which the topic removes records, or -1. It parses the topic's
-// configs only after a change, because every sample of the metrics asks for every queue.
+// retentionMsLocked returns the age at which the topic removes unfinished records, or -1. It parses the
+// topic's configs only after a change, because every sample of the metrics asks for every queue.
 func (p *sharePartition) retentionMsLocked() int64 {
-	broker := p.leader.Config()
-	overrides := broker.TopicOverrides(p.leader.Image(), p.topic)
+	broker, image := p.leader.Config(), p.leader.Image()
+	overrides := image.Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: p.topic})
 	if r := &p.retention; r.broker != broker || !maps.Equal(r.overrides, overrides) {
-		topic := broker.Topic(overrides)
-		*r = retention{broker, overrides, topic.RetentionMs}
-		if !topic.CleanupPolicyDelete {
+		*r = retention{broker, overrides, broker.Retention(image, p.topic).JobsMs()}
+		if !broker.Topic(overrides).CleanupPolicyDelete {
 			r.ms = -1
 		}
 	}

@@ -15,14 +15,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/protocol/ext/keep"
 	"sluice/protocol/topicpartition"
 )
 
 // Loss is what a change makes one topic delete.
 type Loss struct {
 	Topic string
-	// Offsets counts those that are older than the new retention.ms, and not older than the present one.
-	Offsets int64
+	// Offsets counts those that have expired after the change and not before it. Jobs counts those among them
+	// from the first one that a queue has not finished.
+	Offsets, Jobs int64
 	// Bytes is by how much more the partitions exceed the new retention.bytes. Only whole segments are deleted,
 	// so that may cost no record.
 	Bytes int64
@@ -54,7 +56,7 @@ func Predict(ctx context.Context, kafka *kgo.Client, c Change, now time.Time) (l
 		}
 		topics = listed.Names()
 	}
-	described, err := admin.DescribeTopicConfigs(ctx, topics...)
+	described, err := describe(ctx, kafka, topics)
 	if err != nil {
 		return nil, err
 	}
@@ -62,20 +64,21 @@ func Predict(ctx context.Context, kafka *kgo.Client, c Change, now time.Time) (l
 	if err != nil {
 		return nil, err
 	}
+	queues, needed, err := findQueues(ctx, kafka, topics)
+	if err != nil {
+		return nil, err
+	}
 	// Topics that inherit their retention share their requests.
 	groups := map[transition][]string{}
-	for _, t := range described {
-		if t.Err != nil {
-			return nil, t.Err
-		}
-		key := transition{
-			before: limitsAfter(t.Configs, Change{}), after: limitsAfter(slices.Concat(t.Configs, inherited), c),
-			startsCompaction: compactsAfter(t.Configs, c) && !compactsAfter(t.Configs, Change{}),
-		}
-		groups[key] = append(groups[key], t.Name)
+	for name, t := range described {
+		t.ownQueue = queues[name]
+		key := transition{before: t.limitsAfter(Change{}), startsCompaction: compactsAfter(t.configs, c) && !compactsAfter(t.configs, Change{})}
+		t.configs = slices.Concat(t.configs, inherited)
+		key.after = t.limitsAfter(c)
+		groups[key] = append(groups[key], name)
 	}
 	for key, names := range groups {
-		found, err := measure(ctx, admin, names, key, now)
+		found, err := measure(ctx, admin, names, key, needed, now)
 		if err != nil {
 			return nil, err
 		}
@@ -84,11 +87,47 @@ func Predict(ctx context.Context, kafka *kgo.Client, c Change, now time.Time) (l
 	slices.SortFunc(losses, func(a, b Loss) int { return cmp.Compare(a.Topic, b.Topic) })
 	grace := sync.OnceValue(func() time.Duration { return gracePeriod(ctx, kafka) })
 	for i, l := range losses {
-		if t, _ := described.On(l.Topic, nil); waitsForGrace(t) {
+		if waitsForGrace(described[l.Topic].configs) {
 			losses[i].Grace = grace()
 		}
 	}
 	return losses, nil
+}
+
+// RuleOf returns the rule of a topic. ownQueue says whether a queue has its name, or is about to.
+func RuleOf(ctx context.Context, kafka *kgo.Client, name string, ownQueue bool) (keep.Rule, error) {
+	described, err := describe(ctx, kafka, []string{name})
+	t := described[name]
+	t.ownQueue = ownQueue
+	return t.limitsAfter(Change{}).Rule, err
+}
+
+func describe(ctx context.Context, kafka *kgo.Client, names []string) (map[string]topic, error) {
+	described, err := kadm.NewClient(kafka).DescribeTopicConfigs(ctx, names...)
+	if err != nil {
+		return nil, err
+	}
+	topics, request := map[string]topic{}, kmsg.NewPtrDescribeConfigsRequest()
+	for _, t := range described {
+		if t.Err != nil {
+			return nil, t.Err
+		}
+		topics[t.Name] = topic{configs: t.Configs}
+		request.Resources = append(request.Resources, kmsg.DescribeConfigsRequestResource{
+			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: t.Name, ConfigNames: report.OfBuiltInRetention.Names(),
+		})
+	}
+	reports, err := request.RequestWith(ctx, kafka)
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range reports.Resources {
+		for _, c := range r.Configs {
+			builtIn := c.Value != nil && report.OfBuiltInRetention.In(map[string]string{c.Name: *c.Value})
+			topics[r.ResourceName] = topic{configs: topics[r.ResourceName].configs, builtIn: builtIn}
+		}
+	}
+	return topics, nil
 }
 
 // brokerDefaults returns a broker's retention times, if the change may uncover one.
@@ -109,21 +148,17 @@ func brokerDefaults(ctx context.Context, admin *kadm.Client, c Change) ([]kadm.C
 	return slices.DeleteFunc(described[0].Configs, func(c kadm.Config) bool { return !slices.Contains(timeLimit.names, c.Key) }), described[0].Err
 }
 
-func measure(ctx context.Context, admin *kadm.Client, topics []string, t transition, now time.Time) (losses []Loss, err error) {
+func measure(ctx context.Context, admin *kadm.Client, topics []string, t transition, needed offsets, now time.Time) (losses []Loss, err error) {
 	before, after := t.before, t.after
-	var expiredBefore, expiredAfter, surplusBefore, surplusAfter, compacted map[string]int64
+	var expired, jobs, surplusBefore, surplusAfter, compacted map[string]int64
 	if t.startsCompaction {
 		compacted, err = retainedOffsets(ctx, admin, topics)
 		if err != nil {
 			return nil, err
 		}
 	}
-	if tighter(after.ms, before.ms) {
-		expiredBefore, err = expiredTo(ctx, admin, topics, before.ms, now)
-		if err != nil {
-			return nil, err
-		}
-		expiredAfter, err = expiredTo(ctx, admin, topics, after.ms, now)
+	if before.Rule != after.Rule && (after.RetentionMs >= 0 || after.FinishedMs > 0) {
+		expired, jobs, err = newlyExpired(ctx, admin, topics, t, needed, now)
 		if err != nil {
 			return nil, err
 		}
@@ -136,7 +171,7 @@ func measure(ctx context.Context, admin *kadm.Client, topics []string, t transit
 		surplusBefore, surplusAfter = surplus(sizes, before.bytes), surplus(sizes, after.bytes)
 	}
 	for _, name := range topics {
-		l := Loss{Topic: name, Offsets: max(expiredAfter[name]-expiredBefore[name], 0), Bytes: surplusAfter[name] - surplusBefore[name]}
+		l := Loss{Topic: name, Offsets: expired[name], Jobs: jobs[name], Bytes: surplusAfter[name] - surplusBefore[name]}
 		l.Compacted = compacted[name]
 		if !l.IsEmpty() {
 			losses = append(losses, l)
@@ -145,16 +180,48 @@ func measure(ctx context.Context, admin *kadm.Client, topics []string, t transit
 	return losses, nil
 }
 
-// expiredTo returns, by topic, the sum of the partitions' first offsets that a retention time keeps.
-func expiredTo(ctx context.Context, admin *kadm.Client, topics []string, retentionMs int64, now time.Time) (map[string]int64, error) {
-	var fromMs int64
-	if retentionMs >= 0 {
-		fromMs = max(now.UnixMilli()-retentionMs, 0)
+// newlyExpired returns Loss.Offsets and Loss.Jobs by topic.
+func newlyExpired(ctx context.Context, admin *kadm.Client, topics []string, t transition, needed offsets, now time.Time) (expired, jobs map[string]int64, _ error) {
+	before := t.before.Rule
+	// No request tells a backfill, which the built-in retention keeps, from other old records.
+	if before.RetainsFromWrite && (!t.after.RetainsFromWrite || t.after.FinishedMs != before.FinishedMs) {
+		before.RetentionMs = -1
 	}
-	listed, err := admin.ListOffsetsAfterMilli(ctx, fromMs, topics...)
-	sums := map[string]int64{}
-	listed.Each(func(o kadm.ListedOffset) { sums[o.Topic] += o.Offset })
-	return sums, cmp.Or(err, listed.Error())
+	from, beforeErr := expiredTo(ctx, admin, topics, before, needed, now)
+	to, afterErr := expiredTo(ctx, admin, topics, t.after.Rule, needed, now)
+	expired, jobs = map[string]int64{}, map[string]int64{}
+	for p, end := range to {
+		expired[p.Topic] += max(end-from[p], 0)
+		if first, queued := needed[p]; queued {
+			jobs[p.Topic] += max(end-max(from[p], first), 0)
+		}
+	}
+	return expired, jobs, cmp.Or(beforeErr, afterErr)
+}
+
+// expiredTo returns the partitions' first offsets that a rule keeps, if each record was written at its timestamp.
+func expiredTo(ctx context.Context, admin *kadm.Client, topics []string, rule keep.Rule, needed offsets, now time.Time) (offsets, error) {
+	starts, err := admin.ListStartOffsets(ctx, topics...)
+	kept := offsets{}
+	starts.Each(func(o kadm.ListedOffset) { kept[topicpartition.Of(o.Topic, o.Partition)] = o.Offset })
+	err = cmp.Or(err, starts.Error())
+	for _, ms := range []int64{rule.RetentionMs, rule.FinishedMs} {
+		older := keep.Record{AgeMs: ms + 1, SinceWriteMs: ms + 1}
+		if err != nil || !rule.Removes(older) {
+			continue
+		}
+		older.Needed = true
+		younger, listErr := admin.ListOffsetsAfterMilli(ctx, max(now.UnixMilli()-ms, 0), topics...)
+		younger.Each(func(o kadm.ListedOffset) {
+			p := topicpartition.Of(o.Topic, o.Partition)
+			if first, queued := needed[p]; queued && !rule.Removes(older) {
+				o.Offset = min(o.Offset, first)
+			}
+			kept[p] = max(kept[p], o.Offset)
+		})
+		err = cmp.Or(listErr, younger.Error())
+	}
+	return kept, err
 }
 
 // retainedOffsets returns the number of offsets in each topic.
@@ -190,9 +257,9 @@ func surplus(sizes map[topicpartition.Name]int64, limit int64) map[string]int64 
 	return sums
 }
 
-func waitsForGrace(topic kadm.ResourceConfig) bool {
+func waitsForGrace(configs []kadm.Config) bool {
 	on := func(key string) bool {
-		return slices.ContainsFunc(topic.Configs, func(c kadm.Config) bool { return c.Key == key && strings.EqualFold(c.MaybeValue(), "true") })
+		return slices.ContainsFunc(configs, func(c kadm.Config) bool { return c.Key == key && strings.EqualFold(c.MaybeValue(), "true") })
 	}
 	// Without uploads, retention also deletes records that have no copy.
 	return on("remote.storage.enable") && !on("remote.log.copy.disable") && !on("sluice.remote.delete.immediately")

@@ -9,7 +9,7 @@ import (
 )
 
 func TestLimitsAfter(t *testing.T) {
-	const topic, cluster, builtIn = kmsg.ConfigSourceDynamicTopicConfig, kmsg.ConfigSourceDynamicDefaultBrokerConfig, kmsg.ConfigSourceDefaultConfig
+	const ofTopic, cluster, builtIn = kmsg.ConfigSourceDynamicTopicConfig, kmsg.ConfigSourceDynamicDefaultBrokerConfig, kmsg.ConfigSourceDefaultConfig
 	configs := func(own ...kadm.ConfigSynonym) []kadm.Config {
 		return []kadm.Config{
 			{Key: "retention.ms", Value: append(own, kadm.ConfigSynonym{Value: new("7200000")})[0].Value, Synonyms: own},
@@ -18,7 +18,7 @@ func TestLimitsAfter(t *testing.T) {
 			{Key: "log.retention.hours", Value: new("2"), Source: builtIn},
 		}
 	}
-	forEver := kadm.ConfigSynonym{Key: "retention.ms", Value: new("-1"), Source: topic}
+	forEver := kadm.ConfigSynonym{Key: "retention.ms", Value: new("-1"), Source: ofTopic}
 	set := func(source kmsg.ConfigSource, key, value string) Change {
 		return Change{Source: source, Configs: []kadm.AlterConfig{{Name: key, Value: &value}}}
 	}
@@ -28,14 +28,15 @@ func TestLimitsAfter(t *testing.T) {
 		want    string
 	}{
 		"no change":             {configs(), Change{}, "{7200000 -1}"},
-		"a topic's time":        {configs(forEver), set(topic, "retention.ms", "30"), "{30 -1}"},
-		"a topic's size":        {configs(forEver), set(topic, "retention.bytes", "30"), "{-1 30}"},
-		"back to the default":   {configs(forEver), Change{Source: topic, Configs: []kadm.AlterConfig{{Op: kadm.DeleteConfig, Name: "retention.ms"}}}, "{7200000 -1}"},
+		"a topic's time":        {configs(forEver), set(ofTopic, "retention.ms", "30"), "{30 -1}"},
+		"a topic's size":        {configs(forEver), set(ofTopic, "retention.bytes", "30"), "{-1 30}"},
+		"back to the default":   {configs(forEver), Change{Source: ofTopic, Configs: []kadm.AlterConfig{{Op: kadm.DeleteConfig, Name: "retention.ms"}}}, "{7200000 -1}"},
 		"an inherited default":  {configs(), set(cluster, "log.retention.ms", "30"), "{30 -1}"},
 		"an overridden default": {configs(forEver), set(cluster, "log.retention.ms", "30"), "{-1 -1}"},
-		"only compacted":        {configs(), set(topic, "cleanup.policy", "compact"), "{-1 -1}"},
+		"only compacted":        {configs(), set(ofTopic, "cleanup.policy", "compact"), "{-1 -1}"},
 	} {
-		if got := fmt.Sprint(limitsAfter(test.configs, test.change)); got != test.want {
+		after := topic{configs: test.configs}.limitsAfter(test.change)
+		if got := fmt.Sprintf("{%d %d}", after.RetentionMs, after.bytes); got != test.want {
 			t.Errorf("%s: %s, want %s", name, got, test.want)
 		}
 	}

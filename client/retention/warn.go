@@ -71,6 +71,9 @@ func (l Loss) byRetention() string {
 		amounts = append(amounts, "up to "+units.FormatSize(float64(l.Bytes)))
 	}
 	text := fmt.Sprintf("retention deletes %s of topic %s", strings.Join(amounts, " and "), l.Topic)
+	if l.Jobs > 0 {
+		text += ", among them up to " + units.Count(l.Jobs, "waiting job")
+	}
 	if l.Grace > 0 {
 		text += fmt.Sprintf("; to undo that, raise the retention and run `sluice recover %s` within %s", l.Topic, l.Grace)
 	}

@@ -99,7 +99,7 @@ var pure = []string{
 	"broker/node/diskwatch",
 	"broker/share/delivery", "protocol/ext/route", "broker/coordinator/sharestate",
 	"replication/balance", "storage/batchscan", "protocol/ext/idepoch", "protocol/kafkaerr", "protocol/ext/losswire",
-	"protocol/ext/mirror", "protocol/ext/owntopic", "protocol/ext/report", "protocol/topicpartition",
+	"protocol/ext/keep", "protocol/ext/mirror", "protocol/ext/owntopic", "protocol/ext/report", "protocol/topicpartition",
 	"protocol/frame", "protocol/logrecord", "protocol/record", "protocol/uuid",
 	"replication/internal/btree", "replication/internal/compare", "replication/internal/withhold", "replication/internal/removal",
 	"replication/metadata", "replication/partition", "replication/pull", "replication/quorum",

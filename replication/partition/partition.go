@@ -111,11 +111,16 @@ type ReadResult struct {
 	Settled bool
 	// RestoredTo is the end of the backup from which the batches for a follower come, or 0.
 	RestoredTo int64
+	// WrittenMs is a time by which the batches for a follower that catches up had been written, or 0.
+	WrittenMs int64
 }
 
-// RestoredToTag is the tagged field of a partition in a Fetch response that carries ReadResult.RestoredTo, as
-// an int64. Kafka and earlier releases skip it.
-const RestoredToTag = 0x534c52
+// The tagged fields of a partition in a Fetch response that carry ReadResult.RestoredTo and WrittenMs, each
+// as an int64. Kafka and earlier releases skip them.
+const (
+	RestoredToTag = 0x534c52
+	WrittenMsTag  = 0x534c57
+)
 
 // Fetched is one partition of the leader's fetch response.
 type Fetched struct {
@@ -130,8 +135,8 @@ type Fetched struct {
 	// EndsBackup means that the batches complete a restore, at HighWatermark. A backup lacks markers and
 	// perhaps tombstones, whether or not its batches show that.
 	EndsBackup bool
-	// RestoredTo is the leader's ReadResult.RestoredTo.
-	RestoredTo int64
+	// RestoredTo and WrittenMs are from the leader's ReadResult.
+	RestoredTo, WrittenMs int64
 }
 
 // Position holds the offsets of a replica's log.

@@ -18,6 +18,9 @@ func (p *Plan) append(one *part, answer *kmsg.FetchResponseTopicPartition, nowMs
 		if tag == partition.RestoredToTag && len(value) == 8 {
 			fetched.RestoredTo = int64(binary.BigEndian.Uint64(value))
 		}
+		if tag == partition.WrittenMsTag && len(value) == 8 {
+			fetched.WrittenMs = int64(binary.BigEndian.Uint64(value))
+		}
 	})
 	at, err := one.Log.AppendFetched(fetched, nowMs)
 	if err != nil {

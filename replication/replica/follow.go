@@ -101,6 +101,7 @@ func (r *Replica) appendFetched(f partition.Fetched, nowMs int64) (moved bool, e
 		if err := r.appendReplicatedLocked(f, nowMs); err != nil {
 			return false, err
 		}
+		r.log().SetWrittenMs(f.FetchOffset, f.WrittenMs)
 	}
 	log, state := r.log(), r.writer.state
 	moved = state.FollowHighWatermark(f.HighWatermark, log.LocalLogStartOffset(), log.LogEndOffset())

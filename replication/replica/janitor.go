@@ -2,7 +2,9 @@ package replica
 
 import (
 	"go.uber.org/zap"
+	"math"
 
+	"sluice/protocol/topicpartition"
 	"sluice/storage/logdir"
 	"sluice/storage/partlog"
 )
@@ -43,6 +45,7 @@ func (j *janitor) shrinkLogs(selected func(*directory) bool, shrink shrinkFunc) 
 // shrinkLog deletes old segments of a replica's log, and reports whether its log start offset has moved.
 func (j *janitor) shrinkLog(r *Replica, log *partlog.Log, shrink shrinkFunc) (moved bool) {
 	before, stopped := log.LogStartOffset(), log.Stopped()
+	log.SetNeededFrom(r.NeededFrom())
 	deleted, err := shrink(log, j.set.options.NowMs(), r.HighWatermark())
 	switch {
 	case err != nil && err != stopped: // what stopped the log has been reported
@@ -59,6 +62,14 @@ func (j *janitor) shrinkLog(r *Replica, log *partlog.Log, shrink shrinkFunc) (mo
 		r.changed()
 	}
 	return moved
+}
+
+// NeededFrom returns the offset below which no queue needs a record.
+func (r *Replica) NeededFrom() int64 {
+	if r.set.options.NeededFrom == nil {
+		return math.MaxInt64
+	}
+	return r.set.options.NeededFrom(r.topic, topicpartition.Key{TopicID: r.topicID, Index: r.index})
 }
 
 // localStart is the log field for the local log start offset, if that differs.

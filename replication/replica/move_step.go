@@ -156,7 +156,10 @@ func (m *move) appendLocked(batches []byte, nowMs int64) error {
 		}
 	}
 	m.log.LastStableOffset(m.replica.HighWatermark()) // prunes completed transactions; see AppendMarker
-	_, err = m.log.AppendReplicated(batches, math.MaxInt32, nowMs)
+	info, err := m.log.AppendReplicated(batches, math.MaxInt32, nowMs)
+	if err == nil {
+		m.log.SetWrittenMs(info.BaseOffset, m.replica.log().WrittenMs(info.LastOffset))
+	}
 	return err
 }
 

@@ -157,6 +157,26 @@ func (m *moveWorld) reopen(fs vfs.FS, image *metadata.Image, values []string) *m
 	return &moveWorld{world: w, values: slices.Clone(values)}
 }
 
+func TestMove_KeepsTheTimesOfTheWrites(t *testing.T) {
+	disk, nowMs := vfs.NewMem(), int64(1)
+	disk.SetClock(func() int64 { return nowMs })
+	m := newMoveWorld(t, disk, withoutAssignments)
+	m.write(40)
+	nowMs = 2
+	from := m.r().directory().Path()
+	m.move(m.other())
+	for m.r().directory().Path() == from {
+		if !m.step() {
+			t.Fatal("no move is under way")
+		}
+	}
+	for _, offset := range []int64{0, 20, 39} {
+		if atMs := m.r().log().WrittenMs(offset); atMs != 1 {
+			t.Errorf("offset %d counts as written at %d", offset, atMs)
+		}
+	}
+}
+
 func TestMove_ServesMeanwhileAndIsTheSame(t *testing.T) {
 	m := newMoveWorld(t, vfs.NewMem(), withAssignments)
 	m.write(40)

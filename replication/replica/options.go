@@ -9,6 +9,7 @@ import (
 	"sluice/internal/clock"
 	"sluice/internal/memory"
 	"sluice/protocol/ext/losswire"
+	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 	"sluice/storage/compact"
@@ -86,6 +87,8 @@ type Options struct {
 	// change.
 	Broker func() *BrokerConfig
 	Topic  func(topic string) *TopicConfig
+	// NeededFrom returns the offset below which no queue needs a record of a partition. Nil means no queues.
+	NeededFrom func(topic string, id topicpartition.Key) int64
 	// Changed is called inline when the log end offset, high watermark, log start offset or leader
 	// of the replica with that Serial changes, or the replica is gone. A change that can settle a
 	// waiting write causes a second call, with commitkey.Of that serial. It must not block.

@@ -157,7 +157,9 @@ func (c *Cleaning) Replace(cleaned *segment.Segment, old []*segment.Segment, now
 	}
 	// Retention may count from the last write, and each compaction would start it again. A failure only
 	// keeps the records for longer.
-	_ = cleaned.InheritModified(old[len(old)-1])
+	if atMs, err := old[len(old)-1].Modified(); err == nil {
+		_ = cleaned.SetModified(atMs)
+	}
 	// Make readers retry if their files disappear.
 	l.truncations.Add(1)
 	defer func() { c.truncations = l.truncations.Add(1) }()

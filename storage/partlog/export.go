@@ -15,6 +15,7 @@ type Part struct {
 	Bytes                  int64
 	// BegunMs and NewestMs are the times of the segment's first and newest records.
 	BegunMs, NewestMs int64
+	WrittenMs         int64 // the time of its last write
 	Active            bool
 }
 
@@ -46,6 +47,10 @@ func (l *Log) PartsFrom(offset int64) ([]Part, error) {
 
 func describePart(p *Part, s *segment.Segment) (err error) {
 	p.NewestMs, err = s.LargestTimestamp()
+	if err != nil {
+		return err
+	}
+	p.WrittenMs, err = s.Modified()
 	if err != nil {
 		return err
 	}

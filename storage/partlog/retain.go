@@ -2,8 +2,10 @@ package partlog
 
 import (
 	"errors"
+	"math"
 	"slices"
 
+	"sluice/protocol/ext/keep"
 	"sluice/storage/segment"
 	"sluice/storage/vfs"
 )
@@ -120,12 +122,16 @@ func (l *Log) beyondSizeLocked(c *Config) deletable {
 	}
 }
 
-// beyondTimeLocked selects segments whose newest record is older than RetentionMs. For a tiered log,
-// c has the local retention.
+// SetNeededFrom tells Retain and Reclaim that no queue needs a record below an offset.
+func (l *Log) SetNeededFrom(offset int64) { l.neededFrom.Store(offset) }
+
+// beyondTimeLocked selects segments whose newest record has expired. For a tiered log, c has the
+// local retention.
 func (l *Log) beyondTimeLocked(c *Config) deletable {
-	if c.RetentionMs < 0 {
+	if c.RetentionMs < 0 && c.FinishedMs <= 0 {
 		return none
 	}
+	neededFrom := max(l.neededFrom.Load(), l.logStart.Load())
 	return func(s *segment.Segment, next int64) (bool, error) {
 		if s.Size() == 0 {
 			return true, nil // emptied by compaction
@@ -135,11 +141,13 @@ func (l *Log) beyondTimeLocked(c *Config) deletable {
 		if err == nil && c.Tiered && newest > l.nowMs {
 			newest, err = s.Modified()
 		}
-		expired := func(sinceMs int64) bool { return l.nowMs-sinceMs+l.AgedMs(next-1) > c.RetentionMs }
-		if err == nil && c.RetainsFromWrite && expired(newest) { // a backfill would vanish on arrival
+		nowMs := l.nowMs + l.AgedMs(next-1)
+		last := keep.Record{AgeMs: nowMs - newest, SinceWriteMs: math.MaxInt64, Needed: next > neededFrom}
+		if err == nil && c.RetainsFromWrite && c.Removes(last) { // only now, because it costs a system call
 			newest, err = s.Modified()
+			last.SinceWriteMs = nowMs - newest
 		}
-		return expired(newest), err
+		return c.Removes(last), err
 	}
 }
 

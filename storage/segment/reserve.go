@@ -50,8 +50,12 @@ func (s *Segment) releaseReserved() error {
 		return err
 	}
 	defer s.log.release()
+	writtenMs, unknown := s.Modified()
 	if err := f.Truncate(s.size.Load()); err != nil {
 		return err
+	}
+	if unknown == nil {
+		_ = s.SetModified(writtenMs) // or the built-in retention would start again
 	}
 	s.reservation = reservation{}
 	return nil

@@ -165,14 +165,8 @@ func (s *Segment) Modified() (int64, error) {
 	return stat.ModTime().UnixMilli(), nil
 }
 
-// InheritModified gives the segment another one's time of the last write.
-func (s *Segment) InheritModified(from *Segment) error {
-	atMs, err := from.Modified()
-	if err != nil {
-		return err
-	}
-	return s.fs.SetModified(s.path(logFile), atMs)
-}
+// SetModified sets the time of the last write, in milliseconds.
+func (s *Segment) SetModified(atMs int64) error { return s.fs.SetModified(s.path(logFile), atMs) }
 
 // fits reports whether an offset can be written relative to the base offset.
 func (s *Segment) fits(offset int64) bool {

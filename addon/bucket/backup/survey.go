@@ -100,6 +100,9 @@ type Retention struct {
 // retention is the one that the topic had, and that a restore gives it.
 func (t *Recoverable) retention() Retention {
 	ms, _ := strconv.ParseInt(t.config("retention.ms"), 10, 64)
+	if t.Configs[queuewire.Owner] == t.Name && t.Configs["retention.ms"] == "" { // it deletes only finished jobs
+		ms = -1
+	}
 	inherited := t.builtInRetention && t.Configs["retention.ms"] == ""
 	return Retention{Ms: ms, FromWrite: inherited || mirror.PinsBuiltInRetention(t.Configs)}
 }

@@ -14,7 +14,7 @@ import (
 	"sluice/replication/metadata"
 )
 
-var deferredKeys = []string{queuewire.DeleteOnAck, queuewire.KeepFinishedMs, queuewire.KeepUnfinished}
+var deferredKeys = []string{queuewire.DeleteOnAck, queuewire.KeepFinishedMs}
 
 // deferredConfigs reports the command for the configs that it must leave out. A repeated restore may
 // use a later state, which lacks them.

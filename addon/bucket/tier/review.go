@@ -124,6 +124,7 @@ func (s *Service) observe(p *tracked) (v situation) {
 	v.AgedMs = t.Log.AgedMs
 	v.LogStartOffset = t.Log.LogStartOffset()
 	v.LocalLogStartOffset = t.Log.LocalLogStartOffset()
+	v.NeededFrom = r.NeededFrom()
 	v.HighWatermark = r.HighWatermark()
 	v.LastStableOffset = r.LastStableOffset()
 	v.Lineage = reader.LineageOf(t, v.Remote)

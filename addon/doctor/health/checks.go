@@ -77,6 +77,7 @@ func checks() []check {
 		{configs: report.OfScrubber.Names(), run: checkDamaged},
 		{configs: report.OfScrubber.Names(), run: checkDiverged},
 		{configs: report.OfQueueFailures.Names(), run: checkQueues},
+		{configs: report.OfStrayReader.Names(), run: checkStrayReaders},
 		{configs: report.OfExpiringKey.Names(), run: checkAccessKeys},
 		{configs: balance.StatusReport.Names(), run: checkBalancer},
 		{run: checkDrains},

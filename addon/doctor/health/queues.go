@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"sluice/internal/shell"
 	"sluice/internal/units"
 	"sluice/protocol/ext/report"
 )
@@ -46,6 +47,22 @@ func checkQueues(c Cluster, f *findings) {
 			f.add(Warning, "queue-header-ignored", fmt.Sprintf("broker %d could not read a job's delay or TTL header in %s", b.ID, units.Count(failures.BadHeader, "queue")),
 				"write whole milliseconds as text, such as delay-ms=5000; the broker's log names the queue and the offset")
 		}
+	}
+}
+
+// checkStrayReaders finds groups without members that keep finished jobs on the disk.
+func checkStrayReaders(c Cluster, f *findings) {
+	for _, b := range c.Brokers {
+		s := report.OfStrayReader.In(b.Configs)
+		if s == nil {
+			continue
+		}
+		reader, change := "a group that you may not describe", "run `sluice doctor` as an administrator"
+		if s.Topic != "" {
+			reader = fmt.Sprintf("group %s, which reads topic %s and has no members", s.Group, s.Topic)
+			change = fmt.Sprintf("run its consumers or, if it needs none of those records, `sluice group delete %s --topic %s`", shell.Operand(s.Group), shell.Quote(s.Topic))
+		}
+		f.add(Warning, "queue-stray-reader", fmt.Sprintf("on broker %d, delete on ack keeps %s for %s", b.ID, units.Count(s.Records, "finished record"), reader), change)
 	}
 }
 

@@ -1,7 +1,6 @@
 package tests
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -189,31 +188,34 @@ func TestCreateWithWaitingWorkers(t *testing.T) {
 	})
 }
 
-func TestCreate_KeepsUnfinishedJobsPastRetention(t *testing.T) {
+func TestCreate_KeepsUnfinishedJobsPastTheBrokersRetention(t *testing.T) {
 	t.Parallel()
-	const day = 24 * time.Hour
-	for name, spec := range map[string]queue.Spec{
-		"own topic":    {Name: "q", TTL: 14 * day},
-		"shared topic": {Name: "q", Topic: "events"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			brokertest.Run(t, 1, func(w *brokertest.Cluster) {
-				w.CreateQueue(spec)
-				topic := cmp.Or(spec.Topic, spec.Name)
-				w.Send(topic, "done", fmt.Sprint("later delay-ms=", (10*day).Milliseconds()))
-				w.Take(w.Worker("q", topic), "done", kgo.AckAccept)
-				for _, logStart := range []string{"0", "1", "1"} { // the broker's retention applies to finished jobs
-					w.Must(w.Controls.AdvanceClock(w.Context(), 3*day))
-					w.Pass(6 * time.Second)
-					starts, err := w.Admin.ListStartOffsets(w.Context(), topic)
-					w.Must(err)
-					w.Equal(starts[topic][0].Offset, logStart)
-					w.Counts("q", "delayed=1")
-				}
-				w.Problems("q", "")
-			}, "log.retention.hours=100")
-		})
+	for _, spec := range []queue.Spec{{Name: "q", TTL: 14 * day}, {Name: "q", DeleteOnAck: true}} {
+		brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+			w.CreateQueue(spec)
+			w.Must(w.Admin.CommitAllOffsets(w.Context(), "stray", kadm.Offsets{"q": {0: {Topic: "q"}}}))
+			w.Send("q", "done")
+			w.Take(w.Worker("q", "q"), "done", kgo.AckAccept)
+			w.Equal(startAfter(w, time.Hour, "q"), "0")
+			w.Send("q", fmt.Sprint("later delay-ms=", (10*day).Milliseconds()))
+			for _, logStart := range []string{"0", "1", "1"} { // the brokers' retention applies to finished jobs
+				w.Equal(startAfter(w, 3*day, "q"), logStart)
+				w.Counts("q", "delayed=1")
+			}
+			w.Problems("q", "")
+		}, "log.retention.hours=100")
 	}
+}
+
+func TestCreate_KeepsTheJobsOfANewSharedTopicForTheirTTL(t *testing.T) {
+	t.Parallel()
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "patient", Topic: "waits", TTL: 14 * day})
+		w.CreateQueue(queue.Spec{Name: "plain", Topic: "obeys"})
+		w.Send("waits", "job")
+		w.Send("obeys", "job")
+		w.Equal([]int64{startAfter(w, 10*day, "waits"), startAfter(w, time.Second, "obeys")}, "[0 1]")
+	}, "log.retention.hours=168")
 }
 
 func TestCreate_RefusesATopicWhoseRetentionIsTooShort(t *testing.T) {

@@ -18,6 +18,7 @@ import (
 
 	"sluice/addon/queue"
 	"sluice/broker/brokertest"
+	"sluice/broker/share"
 	"sluice/protocol/ext/queuewire"
 	"sluice/storage/vfs"
 )
@@ -333,7 +334,7 @@ func (m *queueModel) shortenRetention() {
 	logged := m.loggedLosses()
 	m.Set(kmsg.ConfigResourceTypeTopic, modelQueue, "retention.ms", "1")
 	time.Sleep(10 * time.Second)
-	m.Set(kmsg.ConfigResourceTypeTopic, modelQueue, "retention.ms", "-1")
+	m.Must(m.admin.AlterTopicConfigs(m.Context(), []kadm.AlterConfig{{Op: kadm.DeleteConfig, Name: "retention.ms"}}, modelQueue))
 	time.Sleep(time.Second)
 	for _, message := range before.pending {
 		m.jobOf(message.Record).removed = true
@@ -376,7 +377,7 @@ func (m *queueModel) drain() {
 			m.Errorf("job %d was never done: %+v", i, j)
 		}
 	}
-	time.Sleep(modelRetention + 10*time.Second)
+	time.Sleep(share.IdleInterval + 10*time.Second) // for the sweep that tells retention
 	starts, err := m.admin.ListStartOffsets(m.Context(), modelQueue)
 	m.Must(err)
 	ends, err := m.admin.ListEndOffsets(m.Context(), modelQueue)

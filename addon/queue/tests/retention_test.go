@@ -8,10 +8,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/addon/queue"
 	"sluice/broker/brokertest"
 	"sluice/broker/config"
+	"sluice/client/retention"
 	"sluice/protocol/ext/queuewire"
 )
 
@@ -19,7 +21,6 @@ const week = 7 * 24 * time.Hour
 
 func startAfter(w *brokertest.Cluster, d time.Duration, topic string) int64 {
 	w.Must(w.Controls.AdvanceClock(w.Context(), d))
-	w.Pass(6 * time.Minute)
 	return w.SumOf(w.Admin.ListStartOffsets(w.Context(), topic))
 }
 
@@ -41,7 +42,9 @@ func TestRetention_OfAnExistingTopic(t *testing.T) {
 				topic := cmp.Or(test.topic, "q")
 				w.CreateTopic(topic, 1, test.configs...)
 				w.CreateQueue(queue.Spec{Name: "q", Topic: test.topic})
-				w.Send(topic, "done", fmt.Sprint("later delay-ms=", (3*week).Milliseconds()))
+				w.Send(topic, "done")
+				w.Must(w.Controls.AdvanceClock(w.Context(), time.Second)) // starts a segment
+				w.Send(topic, fmt.Sprint("later delay-ms=", (3*week).Milliseconds()))
 				w.Take(w.Worker("q", topic), "done", kgo.AckAccept)
 				w.Pass(time.Second)
 				w.Equal(startAfter(w, week+time.Hour, topic), test.start)
@@ -69,15 +72,52 @@ func TestRetention_AppliesAgainWithoutTheQueue(t *testing.T) {
 	}
 }
 
-func TestRetention_AReaderCannotHoldASharedTopic(t *testing.T) {
+// The controller may be of an earlier release, and the caller need not own the topic.
+func TestRetention_AQueueChangesNoConfigOfASharedTopic(t *testing.T) {
 	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateTopic("events", 1)
-		allow := kadm.NewACLs().Topics("events").Allow("User:ANONYMOUS").Operations(kadm.OpRead, kadm.OpDescribeConfigs)
+		allow := kadm.NewACLs().Topics("events").Allow("User:ANONYMOUS").Operations(kadm.OpRead, kadm.OpWrite, kadm.OpDescribeConfigs)
 		w.Must(w.Admin.CreateACLs(w.Context(), allow.ResourcePatternType(kadm.ACLPatternLiteral)))
 		w.Converge()
-		_, err := w.Queues.Create(w.Context(), queue.Spec{Name: "q", Topic: "events"})
-		w.Contains(err, "give the queue a TTL")
-		w.CreateQueue(queue.Spec{Name: "q", Topic: "events", TTL: week})
+		w.CreateQueue(queue.Spec{Name: "q", Topic: "events", TTL: 3 * week})
+		w.Send("events", "job")
+		w.Equal(startAfter(w, 2*week, "events"), "0")
 	}, "authorizer.class.name="+config.StandardAuthorizer, "allow.everyone.if.no.acl.found=true")
+}
+
+func TestRetention_KeepsTheTopicOfAQueueWithoutItsGroup(t *testing.T) {
+	t.Parallel()
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q"})
+		w.Send("q", "job")
+		w.Must(w.Queues.DeleteProgress(w.Context(), "q"))
+		w.Equal(startAfter(w, 2*week, "q"), "0")
+	})
+}
+
+func TestRetention_OfATopicThatOnlyHasAQueuesName(t *testing.T) {
+	t.Parallel()
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q", Topic: "events"})
+		w.CreateTopic("q", 1)
+		w.Send("q", "record")
+		w.Equal(startAfter(w, 2*week, "q"), "1")
+	})
+}
+
+func TestRetention_WarnsOfWaitingJobs(t *testing.T) {
+	t.Parallel()
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateTopic("events", 1)
+		w.Send("events", "skipped")
+		w.CreateQueue(queue.Spec{Name: "q", Topic: "events"})
+		w.Send("events", "first", "second")
+		w.Pass(time.Minute)
+		change := retention.Change{
+			Source: kmsg.ConfigSourceDynamicTopicConfig, Topic: "events", Configs: []kadm.AlterConfig{{Name: "retention.ms", Value: new("1000")}},
+		}
+		w.Equal(retention.Check(w.Context(), w.Kafka, change).Warnings(),
+			"[with this change, retention deletes 3 offsets of topic events, among them up to 2 waiting jobs]")
+	})
 }

@@ -211,7 +211,7 @@ func (p *planner) inheritedPart(l retention.Loss) retention.Loss {
 		l.Compacted = 0
 	}
 	if _, set := configs["retention.ms"]; set {
-		l.Offsets = 0
+		l.Offsets, l.Jobs = 0, 0
 	}
 	if _, set := configs["retention.bytes"]; set {
 		l.Bytes = 0

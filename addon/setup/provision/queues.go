@@ -11,6 +11,7 @@ import (
 	"sluice/addon/queue"
 	"sluice/addon/setup"
 	"sluice/internal/shell"
+	"sluice/protocol/ext/queuewire"
 )
 
 // ownTopic returns the topic that a queue without a shared one makes.
@@ -132,12 +133,12 @@ func (p *planner) withDeleteOnAck(ctx context.Context, q setup.Queue, spec queue
 	if declared := p.declaredTopics[name]; declared != nil {
 		maps.Copy(planned, declared.Configs)
 	}
-	needed, err := p.queues.PendingDeleteOnAck(ctx, spec, planned)
+	needed, err := queue.PendingDeleteOnAck(spec, planned)
 	if err != nil {
 		return q.TopicConfigs, p.refuse(q.Place, "%v", err)
 	}
-	if len(needed) > 0 && q.Topic != "" && p.declaredTopics[name] == nil && planned[retentionKey] == "-1" {
-		p.note(q.Place, "topic %s keeps its records for ever, unless you declare it with a %s", name, retentionKey)
+	if needed[queuewire.DeleteOnAck] == "false" && p.declaredTopics[name] == nil && planned[retentionKey] == "-1" && q.TopicConfigs[retentionKey] == "" {
+		p.note(q.Place, "topic %s keeps its records for ever, unless you give it another %s", name, retentionKey)
 	}
 	configs := setup.Configs{}
 	maps.Copy(configs, needed)

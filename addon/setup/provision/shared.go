@@ -8,14 +8,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/addon/queue"
 	"sluice/addon/setup"
 	"sluice/client"
-	"sluice/client/retention"
 	"sluice/protocol/ext/queuewire"
 )
 
@@ -32,8 +30,8 @@ func (p *planner) checkDeleteOnAck(t setup.Topic, current map[string]string) err
 		"add `%s: false` to its configs, or true to keep that", t.Name, queuewire.DeleteOnAck)
 }
 
-// withWholeRetention returns the configs for an existing topic. A queue that creates one without a retention time
-// sets a time for finished records in its place, which would go on deleting them before the file's.
+// withWholeRetention returns the configs for an existing topic. One that a queue of release 0.10 has created
+// has a time for finished records in place of a retention time, which would go on deleting them before the file's.
 func (p *planner) withWholeRetention(ctx context.Context, t setup.Topic) (setup.Configs, error) {
 	if t.Configs[retentionKey] == "" || t.Configs[queuewire.KeepFinishedMs] != "" {
 		return t.Configs, nil
@@ -45,28 +43,6 @@ func (p *planner) withWholeRetention(ctx context.Context, t setup.Topic) (setup.
 	configs := maps.Clone(t.Configs)
 	configs[queuewire.KeepFinishedMs] = "-1"
 	return configs, err
-}
-
-// withBrokersRetention returns the configs for an existing topic that is declared without a retention time. If a queue
-// has created it, it keeps finished records for the brokers' time of that day, and would delete them before a longer one.
-func (p *planner) withBrokersRetention(ctx context.Context, t setup.Topic, current map[string]string) setup.Configs {
-	keptMs, err := strconv.ParseInt(current[queuewire.KeepFinishedMs], 10, 64)
-	if err != nil || keptMs < 0 || !queue.MayHaveCreated(current) || t.Configs[retentionKey] != "" || t.Configs[queuewire.KeepFinishedMs] != "" {
-		return t.Configs
-	}
-	var declared string
-	for _, b := range p.file.Brokers {
-		if b.Name == setup.DefaultBroker {
-			declared = retention.DefaultMs(b.Configs)
-		}
-	}
-	wanted := cmp.Or(declared, p.queues.DefaultRetentionMs(ctx))
-	if wantedMs, err := strconv.ParseInt(wanted, 10, 64); err != nil || wantedMs >= 0 && wantedMs <= keptMs {
-		return t.Configs
-	}
-	configs := setup.Configs{queuewire.KeepFinishedMs: wanted}
-	maps.Copy(configs, t.Configs)
-	return configs
 }
 
 // disown plans that a declared dead-letter topic no longer belongs to the queue that has created it. A redrive, a purge

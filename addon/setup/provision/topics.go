@@ -124,7 +124,6 @@ func (p *planner) existingTopic(ctx context.Context, t setup.Topic, existing *km
 	if err := p.checkDeleteOnAck(t, configs); err != nil {
 		return err
 	}
-	t.Configs = p.withBrokersRetention(ctx, t, configs)
 	t.Configs, err = p.withMissingDeadLetterConfigs(ctx, t, configs)
 	if err != nil {
 		return err

@@ -446,6 +446,6 @@ func TestApply_EndsDeleteOnAckWithTheBrokersRetention(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := startProvisioned(t, 1, "")
 		w.apply("queues: [{name: q, delete-on-ack: true}]\nbrokers: [{name: default, configs: {log.retention.ms: 1d}}]")
-		w.equal(w.apply("queues: [{name: q, delete-on-ack: false}]"), "update topic q: sluice.delete.on.ack.enable=false, sluice.finished.retention.ms=86400000")
+		w.equal(w.apply("queues: [{name: q, delete-on-ack: false}]"), "update topic q: sluice.delete.on.ack.enable=false")
 	})
 }

@@ -28,7 +28,6 @@ import (
 	"sluice/client"
 	"sluice/client/access"
 	"sluice/internal/auth/acl"
-	"sluice/protocol/ext/queuewire"
 )
 
 var exportSeeds = flag.Uint64("export-seeds", 3, "how many random clusters to export and apply")
@@ -173,9 +172,6 @@ func (w *provisioned) observe() string {
 		described, err := request.RequestWith(ctx, w.Kafka)
 		w.Must(err)
 		for _, c := range described.Resources[0].Configs {
-			if c.Name == queuewire.KeepUnfinished { // a new queue sets it, where the source's has lost its topic's retention.ms
-				continue
-			}
 			if !strings.HasPrefix(resource.Name, "_") && c.Source != kmsg.ConfigSourceDefaultConfig && c.Source != kmsg.ConfigSourceStaticBrokerConfig {
 				lines = append(lines, fmt.Sprintln(resource.Type, resource.Name, c.Name, client.Text(c.Value), c.Source))
 			}

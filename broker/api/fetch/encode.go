@@ -321,6 +321,9 @@ func (b *fetchBody) appendPartTags(dst []byte, part *fetchPart) []byte {
 	if part.result.RestoredTo > 0 {
 		count++
 	}
+	if part.result.WrittenMs > 0 {
+		count++
+	}
 	dst = append(dst, count)
 	if diverging != nil {
 		dst = append(dst, divergingEpochTag, 4+8+1)
@@ -337,6 +340,10 @@ func (b *fetchBody) appendPartTags(dst []byte, part *fetchPart) []byte {
 	if part.result.RestoredTo > 0 {
 		dst = append(kbin.AppendUvarint(dst, partition.RestoredToTag), 8)
 		dst = kbin.AppendInt64(dst, part.result.RestoredTo)
+	}
+	if part.result.WrittenMs > 0 {
+		dst = append(kbin.AppendUvarint(dst, partition.WrittenMsTag), 8)
+		dst = kbin.AppendInt64(dst, part.result.WrittenMs)
 	}
 	return dst
 }

@@ -53,6 +53,9 @@ func (c *Controls) AdvanceClock(ctx context.Context, d time.Duration) error {
 		for _, n := range nodes { // first, because an open transaction holds back compaction
 			err = errors.Join(err, pollUntil(ctx, func() error { return n.Transactions().CheckTimeouts(ctx) }))
 		}
+		for _, n := range nodes { // before retention, which waits for the queues
+			err = errors.Join(err, pollUntil(ctx, func() error { return n.Sweeper().SweepNow(ctx) }))
+		}
 		err = errors.Join(err, c.settleTiered(ctx))
 		for _, n := range nodes {
 			err = errors.Join(err, n.Replicas().CleanNow(ctx))

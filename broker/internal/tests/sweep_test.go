@@ -10,7 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/addon/queue"
+	"sluice/addon/records/await"
 	"sluice/broker/brokertest"
+	"sluice/broker/config"
 	"sluice/protocol/ext/queuewire"
 )
 
@@ -117,6 +119,26 @@ func TestSweep_LoadsAddedPartitions(t *testing.T) {
 	})
 }
 
+func TestRetention_ASilentCoordinatorHoldsOnlyTheTopicsOfQueues(t *testing.T) {
+	t.Parallel()
+	brokertest.Run(t, 3, func(w *brokertest.Cluster) {
+		w.Must(w.Admin.CreateTopics(w.Context(), 1, 3, map[string]*string{"retention.ms": new("60000"), queuewire.KeepUnfinished: new("true")}, "t", "unqueued"))
+		w.Converge()
+		w.CreateQueue(queue.Spec{Name: "q", Topic: "t", NoDeadLetters: true})
+		w.Send("t", "0")
+		w.Send("unqueued", "0")
+		w.Pass(20 * time.Second)
+		silent := w.Admin.FindGroupCoordinators(w.Context(), "q")["q"].NodeID - 1
+		running := w.Addresses()[(silent+1)%3]
+		w.Must(w.Nodes[silent].Stop(w.Context()))
+		w.Converge()
+		w.Admin = kadm.NewClient(w.Client(kgo.SeedBrokers(running)))
+		w.Pass(2 * time.Minute)
+		wantLogStart(w, "0")
+		w.Equal(w.SumOf(w.Admin.ListStartOffsets(w.Context(), "unqueued")), "1")
+	}, "offsets.topic.replication.factor=1", "log.retention.check.interval.ms=5000")
+}
+
 // A share group that never got a record would start again at the end of the log.
 func TestDeleteOnAck_IgnoresAGroupThatNeedsNothing(t *testing.T) {
 	t.Parallel()
@@ -160,9 +182,35 @@ func TestDeleteOnAck_NamesTheGroupThatHoldsIt(t *testing.T) {
 					w.Errorf("the problem does not name the group: %s", detail)
 				}
 				w.Logged("delete on ack", "group", "stray")
+				w.Must(await.Queue(w.Context(), w.Kafka, "t"))
 			})
 		})
 	}
+}
+
+func TestDeleteOnAck_TheDoctorNamesAStrayReader(t *testing.T) {
+	t.Parallel()
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "t", DeleteOnAck: true})
+		w.Must(w.Admin.CommitAllOffsets(w.Context(), "debug", at(0)))
+		w.Send("t", "0", "1")
+		wantLogStart(w, "0")
+		w.Equal(doctorFinds(w, "queue-stray-reader"), "false") // the queue needs the records too
+		w.Take(w.Worker("t", "t"), "0 1", kgo.AckAccept)
+		wantLogStart(w, "0")
+		w.Equal(doctorFinds(w, "sluice group delete debug --topic t"), "true")
+
+		hide := kadm.NewACLs().Groups("debug").Allow("User:other").Operations(kadm.OpRead).ResourcePatternType(kadm.ACLPatternLiteral)
+		w.Must(w.Admin.CreateACLs(w.Context(), hide))
+		w.Converge()
+		w.Equal([]bool{doctorFinds(w, "queue-stray-reader"), doctorFinds(w, "debug")}, "[true false]")
+		w.Must(w.Admin.DeleteACLs(w.Context(), hide.AllowHosts()))
+		w.Converge()
+
+		w.Must(w.Admin.DeleteOffsets(w.Context(), "debug", kadm.TopicsSet{"t": {0: {}}}))
+		wantLogStart(w, "2")
+		w.Equal(doctorFinds(w, "queue-stray-reader"), "false")
+	}, "authorizer.class.name="+config.StandardAuthorizer, "allow.everyone.if.no.acl.found=true")
 }
 
 func TestKeepFinished_DeletesOldRecordsThatNoQueueNeeds(t *testing.T) {
@@ -173,7 +221,9 @@ func TestKeepFinished_DeletesOldRecordsThatNoQueueNeeds(t *testing.T) {
 		w.Must(w.Admin.CreateTopic(w.Context(), 1, 1, configs, "t"))
 		w.CreateQueue(queue.Spec{Name: "t"})
 		w.Must(w.Admin.CommitAllOffsets(w.Context(), "consumers", at(0))) // has only the retention time
-		w.Send("t", "0", "1 delay-ms=999999999", "2")
+		w.Send("t", "0")
+		advance(time.Second) // starts a segment
+		w.Send("t", "1 delay-ms=999999999", "2")
 		worker := w.Worker("t", "t")
 		w.Take(worker, "0 2", kgo.AckAccept)
 		worker.Close()
@@ -183,6 +233,7 @@ func TestKeepFinished_DeletesOldRecordsThatNoQueueNeeds(t *testing.T) {
 		advance(20 * time.Minute)
 		wantLogStart(w, "1")
 		w.Must(w.Queues.Purge(w.Context(), "t"))
+		advance(time.Second)
 		wantLogStart(w, "3")
 		w.Must(w.Queues.Delete(w.Context(), "t"))
 		w.Must(w.Admin.DeleteGroup(w.Context(), "consumers"))

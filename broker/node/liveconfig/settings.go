@@ -103,12 +103,13 @@ func (s *Settings) topic(name string) *topicSettings {
 	if image == nil {
 		return s.defaults.Load()
 	}
-	overrides := broker.Shield(name, broker.TopicOverrides(image, name))
+	overrides := broker.Shield(name, image.Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: name}))
 	balanced := s.balancedReplicas(name)
-	if len(overrides) == 0 && len(balanced) == 0 && !owntopic.Is(name) {
+	if len(overrides) == 0 && len(balanced) == 0 && !owntopic.Is(name) && !broker.IsQueue(image, name) {
 		return s.defaults.Load()
 	}
 	built := newTopicSettings(broker.Topic(overrides), balanced, owntopic.Is(name))
+	built.replica.Log.Rule = broker.Retention(image, name)
 	// Apply may have run concurrently. Do not cache a value derived from stale inputs.
 	if s.topics.Store(name, built); s.image.Load() != image || s.broker.Load() != broker {
 		s.topics.Delete(name)

@@ -28,7 +28,7 @@ const settledSweeps = 3
 type lastSweep struct {
 	image    *metadata.Image
 	repeats  int           // the complete sweeps in a row with this image
-	trimmed  []led         // the partitions that delete finished records
+	trimmed  []led         // the partitions that delete on ack or that a queue reads
 	finished time.Duration // on the leader's clock
 }
 
@@ -54,16 +54,8 @@ func completeInterval(partitions int) time.Duration {
 	return min(max(share.IdleInterval, time.Duration(partitions)*perPartition), longest)
 }
 
-// longKeep is the age limit from which a deletion may be late by completeInterval.
-const longKeep = time.Hour
-
 // isQuiet reports whether a partition can wait for the next complete sweep.
-func (s *Sweeper) isQuiet(p led) bool {
-	if _, aged := s.aged.Load(p.Key); !p.onAck && !aged && p.keepMs >= longKeep.Milliseconds() {
-		return true
-	}
-	return s.isEmpty(p) || s.isUnread(p)
-}
+func (s *Sweeper) isQuiet(p led) bool { return !p.onAck || s.isEmpty(p) || s.isUnread(p) }
 
 // isUnread reports whether a partition's only reader is a queue that needs its first record.
 func (s *Sweeper) isUnread(p led) bool {

@@ -17,10 +17,8 @@ const patience = time.Minute
 // laggard is the group that is furthest behind in a partition, while another is ahead of it.
 type laggard struct {
 	share.Hold
-	// abandoned means that it has no members and is no queue, so it is reported without patience.
-	abandoned bool
-	since     time.Duration // on the leader's clock, the first sweep that saw it at this offset
-	reported  bool          // it has been logged; cleared when it advances
+	since    time.Duration // on the leader's clock, the first sweep that saw it at this offset
+	reported bool          // it has been logged; cleared when it advances
 }
 
 func findLaggard(topic string, positions []position) (last laggard, found bool) {
@@ -32,7 +30,8 @@ func findLaggard(topic string, positions []position) (last laggard, found bool) 
 	}
 	behind, ahead := slices.MinFunc(positions, byStart), slices.MaxFunc(positions, byStart)
 	hold := share.Hold{Group: string(behind.Group), Topic: topic, Offset: behind.start, Records: ahead.start - behind.start}
-	return laggard{Hold: hold, abandoned: behind.Idle && !behind.isQueue}, hold.Records > 0
+	hold.Stray = behind.Idle && !behind.isQueue
+	return laggard{Hold: hold}, hold.Records > 0
 }
 
 // noteLaggards compares a sweep's laggards with the last one's, and reports those that stand still.
@@ -47,7 +46,7 @@ func (s *Sweeper) noteLaggards(current map[topicpartition.Key]laggard) {
 			g.since = before.since
 			g.reported = before.reported
 		}
-		if g.abandoned || now-g.since >= patience {
+		if g.Stray || now-g.since >= patience {
 			holds[id] = g.Hold
 			if pair := [2]string{g.Group, g.Topic}; !g.reported && !logged[pair] {
 				l.Log.Warn("delete on ack waits for a group that makes no progress; run its consumers, or delete its offsets",

@@ -1,17 +1,18 @@
 // Package sweep does the periodic work of queues on the partitions that a broker leads. It loads
 // the queues that have no consumers, so that they have counts and their records expire. It deletes
-// the records that every group has finished (delete on ack), and old records that every queue has
-// finished.
+// the records that every group has finished (delete on ack), and tells retention which records
+// the queues still need.
 //
 // Invariant: a record is deleted only if every group coordinator has answered, and no group that
 // they listed and that the topic waits for can still read it.
 //
-// Concurrency: a Sweeper is for one goroutine, and starts more only within a sweep.
+// Concurrency: sweeps take turns, and each starts goroutines of its own.
 package sweep
 
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -41,13 +42,14 @@ type Sweeper struct {
 
 	leader      *share.Leader
 	listReaders ListReaders
+
+	mu sync.Mutex // is held during a sweep, and guards the rest
 	// laggards holds, for each partition, the group that delete on ack waited for in the last
 	// complete sweep. noteLaggards replaces it.
 	laggards map[topicpartition.Key]laggard
-	// aged has the partitions whose first record had reached the age limit when trim last saw them.
-	aged    sync.Map  // share.ID to struct{}; a complete sweep clears it first
-	wasIdle bool      // the last result of allIdle
-	last    lastSweep // noteSweep updates it
+	needs    *share.Needs // the leader's; noteNeeds replaces it
+	wasIdle  bool         // the last result of allIdle
+	last     lastSweep    // noteSweep updates it
 }
 
 // New returns the Sweeper of the partitions that l leads.
@@ -57,6 +59,8 @@ func New(l *share.Leader, listReaders ListReaders) *Sweeper {
 
 // Step sweeps once. It has no timer while no group or topic uses the features.
 func (s *Sweeper) Step(ctx context.Context) (service.Due, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	next := service.After(time.Duration(s.leader.Config().QueueSweepIntervalMs()) * time.Millisecond)
 	if s.Lull.Lasts() && s.wasIdle && s.isCurrent() {
 		return next, nil
@@ -66,33 +70,33 @@ func (s *Sweeper) Step(ctx context.Context) (service.Due, error) {
 	if s.wasIdle {
 		return next, nil
 	}
-	trimmed, queues := s.configured()
-	if len(trimmed) == 0 && !queues {
-		s.noteLaggards(nil)
+	used, err := s.sweep(ctx, !s.isCurrent())
+	if !used {
 		return service.On(s.leader.QueuesConfigured()), nil
 	}
-	err := s.sweep(ctx, trimmed)
 	if err != nil {
 		err = fmt.Errorf("idle queues and the deletion of finished records are delayed: %w", err)
 	}
 	return next, err
 }
 
-// configured returns the sorted topics that delete finished records, and whether any group is a queue.
-func (s *Sweeper) configured() (trimmed []string, queues bool) {
-	broker, image := s.leader.Config(), s.leader.Image()
+// SweepNow does a complete sweep, so that a retention check can follow at once.
+func (s *Sweeper) SweepNow(ctx context.Context) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	_, err := s.sweep(ctx, true)
+	return err
+}
+
+// deletingOnAck returns those topics, sorted.
+func (s *Sweeper) deletingOnAck(image *metadata.Image) (topics []string) {
 	for r, configs := range image.ConfigResources() {
-		isQueue := r.Type == metadata.GroupResource && broker.Queue(configs) != nil
-		queues = queues || isQueue
-		if _, exists := image.Topic(r.Name); !exists || owntopic.Is(r.Name) || !isQueue && r.Type != metadata.TopicResource {
-			continue
-		}
-		if broker.DeletesFinished(broker.TopicOverrides(image, r.Name)) {
-			trimmed = append(trimmed, r.Name)
+		if r.Type == metadata.TopicResource && !owntopic.Is(r.Name) && s.leader.Config().DeletesOnAck(configs) {
+			topics = append(topics, r.Name)
 		}
 	}
-	slices.Sort(trimmed)
-	return slices.Compact(trimmed), queues
+	slices.Sort(topics)
+	return topics
 }
 
 // led is a partition that this broker leads, with the groups that read its topic.
@@ -103,66 +107,77 @@ type led struct {
 	readers []group.Reader
 	// unchecked is from Sweeper.Unchecked, as it was before the readers were listed.
 	unchecked bool
-	// From the configs, once the partition is known to delete finished records.
-	onAck  bool
-	keepMs int64 // negative without an age limit
+	onAck     bool // the topic deletes on ack
 }
 
-func (s *Sweeper) sweep(ctx context.Context, trimmed []string) error {
+// sweep leaves out the quiet partitions unless it is complete. used is false if no group or topic uses the features.
+func (s *Sweeper) sweep(ctx context.Context, complete bool) (used bool, _ error) {
 	l := s.leader
 	image := l.Image() // before the readers, so that they are never those of a deleted namesake
 	// Also before the readers, whose offsets are corrected by the end of a check.
 	unchecked := s.Unchecked()
+	onAck := s.deletingOnAck(image) // only those wait for groups other than queues, which are always listed
+	if len(onAck) == 0 && !l.AnyQueue() {
+		s.noteLaggards(nil)
+		s.noteNeeds(&share.Needs{}, nil)
+		return false, nil
+	}
 	bounded, cancel := context.WithTimeout(ctx, readersTimeout)
-	// Only delete on ack waits for groups other than queues, which are always listed.
-	onAck := slices.DeleteFunc(slices.Clone(trimmed), func(name string) bool { return !l.Config().DeletesOnAck(topicConfigs(image, name)) })
 	readers, incomplete := s.listReaders(bounded, onAck)
 	cancel()
-	var due []led
-	for _, p := range ledPartitions(image, l.NodeID, trimmed, readers) {
+	due := ledPartitions(image, l.NodeID, readers)
+	for i, p := range due {
 		for _, r := range p.readers {
 			if p.Index < r.QueuePartitions {
 				_ = l.Preload(string(r.Group), p.Key) // fails only if the partition has just moved
 			}
 		}
-		if _, found := slices.BinarySearch(trimmed, p.name); found {
-			p.unchecked = unchecked[topicpartition.Of(p.name, p.Index)]
-			configs := l.Config().TopicOverrides(image, p.name)
-			p.onAck, p.keepMs = l.Config().DeletesOnAck(configs), l.Config().KeepFinishedMs(configs)
-			due = append(due, p)
-		}
+		due[i].unchecked = unchecked[topicpartition.Of(p.name, p.Index)]
+		_, due[i].onAck = slices.BinarySearch(onAck, p.name)
 	}
 	if incomplete != nil {
-		return incomplete
+		// The silent coordinator's queues stay as they were, so the topics without one go on expiring.
+		if s.needs != nil {
+			s.noteNeeds(&share.Needs{Started: s.needs.Started, Topics: s.needs.Topics}, readers)
+		}
+		return true, incomplete
 	}
-	if s.isCurrent() {
-		return s.trimAll(ctx, slices.DeleteFunc(due, s.isQuiet))
+	if !complete {
+		_, err := s.trimAll(ctx, slices.DeleteFunc(due, s.isQuiet))
+		return true, err
 	}
-	s.aged.Clear()
-	if err := s.trimAll(ctx, due); err != nil {
-		return err
+	neededFrom, err := s.trimAll(ctx, due)
+	s.noteNeeds(&share.Needs{From: neededFrom}, readers)
+	if err == nil {
+		s.noteSweep(image, due)
 	}
-	s.noteSweep(image, due)
-	return nil
+	return true, err
 }
 
-func topicConfigs(image *metadata.Image, name string) map[string]string {
-	return image.Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: name})
+// noteNeeds publishes some needs, and those of the queues among the readers.
+func (s *Sweeper) noteNeeds(known *share.Needs, readers []group.Reader) {
+	l := s.leader
+	s.needs = &share.Needs{Started: map[string]bool{}, Topics: map[string]bool{}, From: known.From}
+	maps.Copy(s.needs.Started, known.Started)
+	maps.Copy(s.needs.Topics, known.Topics)
+	for _, r := range readers {
+		if r.Share && l.Config().IsQueue(l.Image(), string(r.Group)) {
+			s.needs.Started[string(r.Group)], s.needs.Topics[r.Topic] = true, true
+		}
+	}
+	l.SetNeeds(s.needs)
 }
 
-// ledPartitions returns the partitions that a broker leads, of the given topics and the readers'.
-func ledPartitions(image *metadata.Image, self metadata.BrokerID, topics []string, readers []group.Reader) (all []led) {
+// ledPartitions returns the partitions that a broker leads, of the readers' topics.
+func ledPartitions(image *metadata.Image, self metadata.BrokerID, readers []group.Reader) (all []led) {
 	byTopic := map[string][]group.Reader{}
-	for _, name := range topics {
-		byTopic[name] = nil
-	}
 	for _, r := range readers {
 		byTopic[r.Topic] = append(byTopic[r.Topic], r)
 	}
 	for name, readers := range byTopic {
 		t, ok := image.Topic(name)
 		// A mirror's copy follows the source's deletions. A rehearsal here finishes jobs that are still due there.
-		if !ok || topicConfigs(image, name)[mirror.MarkKey] != "" {
+		if !ok || image.Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: name})[mirror.MarkKey] != "" {
 			continue
 		}
 		for index := range t.Partitions {

@@ -16,9 +16,11 @@ import (
 	"sluice/replication/partition"
 )
 
-func (s *Sweeper) trimAll(ctx context.Context, partitions []led) error {
-	var mu sync.Mutex // guards the next two
+// trimAll returns the first offset that a queue needs, in each partition whose readers have all answered.
+func (s *Sweeper) trimAll(ctx context.Context, partitions []led) (neededFrom map[topicpartition.Key]int64, _ error) {
+	var mu sync.Mutex // guards neededFrom and the next two
 	moved, laggards := false, map[topicpartition.Key]laggard{}
+	neededFrom = map[topicpartition.Key]int64{}
 	calls, ctx, cancel := persister.FanOut(ctx)
 	defer cancel()
 	for _, p := range partitions {
@@ -30,8 +32,13 @@ func (s *Sweeper) trimAll(ctx context.Context, partitions []led) error {
 			mu.Lock()
 			defer mu.Unlock()
 			moved = moved || deleted
-			if last, found := findLaggard(p.name, positions); found {
+			if last, found := findLaggard(p.name, positions); found && p.onAck {
 				laggards[p.Key] = last
+			}
+			for _, at := range positions {
+				if before, seen := neededFrom[p.Key]; at.isQueue && (!seen || at.needed < before) {
+					neededFrom[p.Key] = at.needed
+				}
 			}
 			return err
 		})
@@ -41,7 +48,7 @@ func (s *Sweeper) trimAll(ctx context.Context, partitions []led) error {
 		s.leader.Replicas.SaveLogStartOffsets()
 	}
 	s.noteLaggards(laggards)
-	return err
+	return neededFrom, err
 }
 
 // position is how far a group has got in a partition. Neither offset is below the log start offset.
@@ -52,49 +59,26 @@ type position struct {
 	needed  int64 // the first that it may read, which is lower if it deduplicates
 }
 
-// trim deletes what the topic's configs allow. It returns the groups' positions if the topic deletes
-// on ack.
-func (s *Sweeper) trim(ctx context.Context, p led) (deleted bool, awaited []position, err error) {
-	l := s.leader
-	replica, err := l.Replicas.Get(p.name, p.Index)
-	if err != nil || replica.TopicID() != p.TopicID {
+// trim returns the positions of all of a partition's readers, or of none. If the topic deletes on ack, it
+// deletes the records that none of them needs.
+func (s *Sweeper) trim(ctx context.Context, p led) (deleted bool, positions []position, err error) {
+	replica, err := s.leader.Replicas.Get(p.name, p.Index)
+	if err != nil || replica.TopicID() != p.TopicID || len(p.readers) == 0 {
 		return false, nil, err
 	}
-	logStart := replica.LogStartOffset()
-	oldEnd := logStart // the records below it have reached the topic's age limit
-	if p.keepMs >= 0 {
-		oldEnd, err = l.FirstYounger(replica, p.LeaderEpoch, p.keepMs)
-	}
-	if oldEnd > logStart {
-		s.aged.Store(p.Key, struct{}{})
-	}
-	onAck := p.onAck && len(p.readers) > 0
-	if err != nil || !onAck && oldEnd <= logStart {
-		return false, nil, err
-	}
-
-	neededByAny, neededByQueues := int64(math.MaxInt64), int64(math.MaxInt64)
-	positions := make([]position, len(p.readers))
-	for i, r := range p.readers {
-		positions[i], err = s.locate(ctx, p, replica, r)
+	needed := int64(math.MaxInt64)
+	for _, r := range p.readers {
+		at, err := s.locate(ctx, p, replica, r)
 		if err != nil {
 			return false, nil, err
 		}
-		neededByAny = min(neededByAny, positions[i].needed)
-		if positions[i].isQueue {
-			neededByQueues = min(neededByQueues, positions[i].needed)
-		}
+		positions, needed = append(positions, at), min(needed, at.needed)
 	}
-	keep := min(oldEnd, neededByQueues)
-	if onAck {
-		keep = max(keep, neededByAny)
-		awaited = positions
+	if !p.onAck || needed <= replica.LogStartOffset() {
+		return false, positions, nil
 	}
-	if keep <= logStart {
-		return false, awaited, nil
-	}
-	_, _, err = replica.DeleteRecords(keep)
-	return err == nil, awaited, err
+	_, _, err = replica.DeleteRecords(needed)
+	return err == nil, positions, err
 }
 
 // locate finds a group's position. A consumer group without one may need every record, since the

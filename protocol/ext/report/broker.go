@@ -28,6 +28,8 @@ var (
 	OfUnderMinISR = JSON[Partitions]("sluice.under.min.isr.partitions")
 	// OfGrowingTopics has the internal topics whose replication factor follows the number of brokers.
 	OfGrowingTopics = JSON[[]string]("sluice.growing.topics")
+	// OfStrayReader has no names unless the user may describe the group and the topic.
+	OfStrayReader = JSON[*StrayReader]("sluice.queue.stray.reader")
 	// OfBuiltInRetention says that nobody has set the retention time, so that it counts from a record's
 	// arrival. A config's source cannot tell: it is "default" too if log.retention.hours is set. A topic
 	// has this report as well; a broker's is about new topics.
@@ -132,4 +134,11 @@ type Heap struct {
 type ExpiringKey struct {
 	ID        string `json:"id"`
 	ExpiresMs int64  `json:"expiresMs"`
+}
+
+// StrayReader is a group without members for which delete on ack keeps records that another has finished.
+type StrayReader struct {
+	Group   string `json:"group,omitempty"`
+	Topic   string `json:"topic,omitempty"`
+	Records int64  `json:"records"`
 }

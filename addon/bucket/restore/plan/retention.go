@@ -11,6 +11,8 @@ import (
 
 	"sluice/addon/bucket/backup"
 	"sluice/protocol/ext/mirror"
+	"sluice/protocol/ext/queuewire"
+	"sluice/protocol/logrecord"
 )
 
 // LifetimeKeys are the topic configs that decide when a record is deleted, or backed up.
@@ -28,7 +30,13 @@ func weakensBackup(key, old string) bool { return key == uploadMaxAgeKey && old 
 // keepRetention gives each topic that the cluster lacks the lifetime that its records had. It precedes the
 // report, which then describes the result.
 func (p *Plan) keepRetention() {
-	survey, defaults := p.Store, p.Defaults(p.Store.Records())
+	survey, records := p.Store, p.Store.Records()
+	defaults, queues := p.Defaults(records), map[string]bool{}
+	for _, record := range records {
+		if c, is := record.(*logrecord.ConfigRecord); is && strings.HasPrefix(c.Name, queuewire.GroupPrefix) {
+			queues[c.ResourceName] = true
+		}
+	}
 	changed := map[string][]string{} // the topics, by KEY=VALUE
 	for _, t := range survey.Topics {
 		if p.exists(t) {
@@ -51,6 +59,11 @@ func (p *Plan) keepRetention() {
 				configs[key] = value
 				changed[key+"="+value] = append(changed[key+"="+value], t.Name)
 			}
+		}
+		// The old brokers' retention time spared the jobs of a queue's own topic, and the topic's would not.
+		chosen := configs["retention.ms"] != t.Configs["retention.ms"] && !mirror.PinsBuiltInRetention(configs)
+		if queues[t.Name] && chosen && configs[queuewire.KeepUnfinished] == "" {
+			configs[queuewire.KeepUnfinished] = "true"
 		}
 		t.Configs = configs
 	}

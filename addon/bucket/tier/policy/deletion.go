@@ -63,7 +63,7 @@ func (v *View) Obsolete() []*catalog.Segment {
 			return true
 		}
 		// The log start offset may never reach a copy of records that an unclean election replaced.
-		return v.expired(s.RetainedFromMs(v.Log.RetainsFromWrite), s.EndOffset) && v.ValidTo(s) <= max(s.StartOffset, v.LogStartOffset)
+		return v.expired(s.NewestMs(), s.StartedMs, s.EndOffset) && v.ValidTo(s) <= max(s.StartOffset, v.LogStartOffset)
 	})
 }
 

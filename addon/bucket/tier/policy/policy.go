@@ -63,6 +63,7 @@ type View struct {
 
 	LogStartOffset, LocalLogStartOffset int64
 	HighWatermark, LastStableOffset     int64
+	NeededFrom                          int64 // no queue needs a record below it
 	// CopiedEnd is where the copies of the local records end, and Parts are the records from there on.
 	CopiedEnd int64
 	Parts     []partlog.Part

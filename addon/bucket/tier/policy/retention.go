@@ -3,6 +3,7 @@ package policy
 import (
 	"iter"
 
+	"sluice/protocol/ext/keep"
 	"sluice/storage/partlog"
 )
 
@@ -18,7 +19,7 @@ func (v *View) RetainFrom() int64 {
 	}
 	surplus := v.surplusBytes(start)
 	for p := range v.expirable(start) {
-		if p.EndOffset > v.HighWatermark || surplus < p.Bytes && !v.expired(p.NewestMs, p.EndOffset) {
+		if p.EndOffset > v.HighWatermark || surplus < p.Bytes && !v.expired(p.NewestMs, p.WrittenMs, p.EndOffset) {
 			break
 		}
 		surplus -= p.Bytes
@@ -72,7 +73,7 @@ func (v *View) copies(start int64) iter.Seq[partlog.Part] {
 			}
 			p := partlog.Part{
 				StartOffset: span.From, EndOffset: min(span.To, v.CopiedEnd), Bytes: span.BytesBefore(v.CopiedEnd),
-				NewestMs: span.RetainedFromMs(v.Log.RetainsFromWrite),
+				NewestMs: span.NewestMs(), WrittenMs: span.StartedMs,
 			}
 			if more := yield(p); !more {
 				return
@@ -81,6 +82,8 @@ func (v *View) copies(start int64) iter.Seq[partlog.Part] {
 	}
 }
 
-func (v *View) expired(newestMs, endOffset int64) bool {
-	return v.Log.Delete && v.Log.RetentionMs >= 0 && v.ageMs(newestMs, endOffset)-v.AheadMs > v.Log.RetentionMs
+func (v *View) expired(newestMs, writtenMs, endOffset int64) bool {
+	return v.Log.Delete && v.Log.Removes(keep.Record{
+		AgeMs: v.ageMs(newestMs, endOffset) - v.AheadMs, SinceWriteMs: v.ageMs(writtenMs, endOffset) - v.AheadMs, Needed: endOffset > v.NeededFrom,
+	})
 }

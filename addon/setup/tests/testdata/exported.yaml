@@ -12,8 +12,6 @@ topics:
   - name: events
     partitions: 1
     replicas: 3
-    configs:
-      sluice.retention.waits.for.queues: "true"
   - name: orders
     partitions: 3
     replicas: 3
@@ -38,8 +36,6 @@ queues:
     max-deliveries: 3
     topic-configs:
       max.message.bytes: "2000000"
-      retention.ms: "-1"
-      sluice.finished.retention.ms: "604800000"
 schemas:
   - subject: orders-key
     id: 3
