@@ -1,6 +1,6 @@
 # Sourced by the scripts that measure: how to run each broker, in the foreground and with data of its own.
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-kafka=$here/../reference/kafka perf=$here/../bin/perf sluice=$here/../../bin/sluice
+kafka=$here/../reference/kafka perf=$here/../bin/perf sluice=${SLUICE:-$here/../../bin/sluice}
 [ -x "$perf" ] && [ -x "$sluice" ] || { echo "make build perf first" >&2; exit 1; }
 export KAFKA=$kafka # for "perf defaults"
 say() { echo "$(date +%T) $*" >&2; }

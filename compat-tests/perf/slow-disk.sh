@@ -5,6 +5,7 @@
 # the journal calls fdatasync too. Needs root, and curl. Everything is on loopback; what it starts it stops.
 #
 #   DISK (cloud: 2 ms, 3,000 IOPS, 125 MB/s; or laptop: 15 ms)   ITEMS (1000)   ONLY (a regular expression for the rows)   PORT (24300, and the next four)
+#   SLUICE (bin/sluice)
 set -euo pipefail
 [ "${1-}" = inside ] || exec unshare --mount "$0" inside
 source "$(dirname "${BASH_SOURCE[0]}")/brokers.sh"

@@ -39,6 +39,9 @@ type directory struct {
 	// lacksOutdated is set by a search that has removed all outdated logs, and cleared by Replica.StartOver.
 	lacksOutdated atomic.Bool
 
+	// bufferPeriod numbers the period in which the janitor, which owns it, last wrote the logs' buffers.
+	bufferPeriod int64
+
 	// written caches the checkpoint files' contents, so that an idle broker does not rewrite them.
 	// It is guarded by checkpointer.mu.
 	written map[string]offsets

@@ -36,6 +36,37 @@ func TestPowerFailure_LosesNothingCommitted(t *testing.T) {
 	}
 }
 
+func TestBusyLog_LosesNothingInAKillAndReachesItsFileWithinASecond(t *testing.T) {
+	mem := vfs.NewMem()
+	mem.SetRules(vfs.Rules{Reserves: true})
+	w := newWorld(t, mem)
+	w.apply(topicRecords("t", topicID(1), 1)...)
+	r := w.get("t", 0)
+	unwritten := func() int64 {
+		info, err := mem.Stat("/d1/t-0/00000000000000000000.log")
+		must(t, err)
+		return r.log().SizeBytes() - info.Size()
+	}
+	w.set.janitor.reclaimSpace()
+	var want []string
+	for i := range 20 {
+		want = append(want, fmt.Sprint(i))
+		w.append(r, want[i])
+	}
+	if w.set.janitor.reclaimSpace(); unwritten() == 0 {
+		t.Fatal("the appends have not stayed in a buffer")
+	}
+	after := w.afterCrash(mem, kill)
+	after.append(after.get("t", 0), "next")
+	if got := after.read(after.get("t", 0), 0); !slices.Equal(got, append(want, "next")) {
+		t.Errorf("after a kill, read %v", got)
+	}
+	w.nowMs += 1000
+	if w.set.janitor.reclaimSpace(); unwritten() != 0 {
+		t.Errorf("the file lacks %d bytes", unwritten())
+	}
+}
+
 func TestLeader_CommitsOnlyWhatIsSynced(t *testing.T) {
 	p := newPair(newWorld(t, vfs.NewMem()), int32(self))
 	p.holdsRounds = true

@@ -6,6 +6,9 @@
 // the new bytes of all others into one frame of the journal, which takes one synchronous write. After
 // a crash, Replay writes the frames back to the segments before any log opens.
 //
+// A busy segment keeps its last small appends in a buffer, so even a killed process leaves files that
+// lack acknowledged bytes. The frames have them, and each sync of a segment writes its buffer first.
+//
 // # The invariant
 //
 // Below Log.Synced, a log's batches and the names of their files survive a power failure: each

@@ -35,6 +35,7 @@ type file struct {
 
 	// Syncer.mu guards the rest.
 	state      fileState
+	awaited    bool   // a goroutine waits for its retirement
 	used       int64  // bytes of the frames that have a place
 	firstRound uint64 // of those frames
 	writing    int    // frames that have a place and are not written yet

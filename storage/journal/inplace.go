@@ -24,6 +24,11 @@ func (s *Syncer) syncInPlace(all []share) error {
 	if len(all) == 0 {
 		return nil
 	}
+	for _, one := range all { // or a sync of the volume would miss those bytes
+		if err := one.last().WriteBuffer(); err != nil {
+			return err
+		}
+	}
 	left := all
 	if volume := s.o.SyncVolume(len(all)); volume != nil {
 		left = slices.DeleteFunc(slices.Clone(all), func(one share) bool { return volume.Holds(one.log.dir) })
@@ -39,12 +44,13 @@ func (s *Syncer) syncInPlace(all []share) error {
 	}
 	for _, one := range all {
 		one.log.placed.Store(true)
-		one.log.namedBelow.Store(max(one.log.namedBelow.Load(), one.lastBaseOffset()+1))
+		one.log.namedBelow.Store(max(one.log.namedBelow.Load(), one.last().BaseOffset()+1))
 	}
 	return nil
 }
 
-func (one share) lastBaseOffset() int64 { return one.extents[len(one.extents)-1].segment.BaseOffset() }
+// last returns the newest segment. A roll has written the buffers of the others.
+func (one share) last() Segment { return one.extents[len(one.extents)-1].segment }
 
 func (s *Syncer) syncShare(one share) error {
 	for i, e := range one.extents {
@@ -63,7 +69,7 @@ func (s *Syncer) syncShare(one share) error {
 	switch l := one.log; {
 	case !l.placed.Load():
 		return checkpoint.SyncPartition(s.o.FS, l.dir)
-	case one.lastBaseOffset() >= l.namedBelow.Load():
+	case one.last().BaseOffset() >= l.namedBelow.Load():
 		return s.o.FS.SyncDir(l.dir)
 	}
 	return nil

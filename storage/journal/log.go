@@ -16,6 +16,12 @@ type Segment interface {
 	ReadLog(b []byte, position int64) error
 	// SyncLog makes the file's bytes durable. Once it has failed, it always fails.
 	SyncLog() error
+	// WriteBuffer writes the bytes that are only in memory to the file, as SyncLog does too.
+	WriteBuffer() error
+	// EndPeriod is WriteBuffer for Syncer.WriteBuffers, whose calls tell the segment how busy it is.
+	EndPeriod() error
+	// WriteBackLog does the part of SyncLog that moves the bytes. Its failure is that of a sync.
+	WriteBackLog() error
 	// LogOpens changes when the file is opened again. SyncLog can then miss an earlier failed write.
 	LogOpens() uint32
 	// CheckLog returns an error unless the bytes [from, to) are intact.

@@ -79,7 +79,7 @@ func play(seed uint64, wrap func(vfs.FS) vfs.FS) (err error) {
 			err = fmt.Errorf("seed %d: %v\nafter %s", seed, failure, strings.Join(m.history, ", "))
 		}
 	}()
-	m.mem.SetRules(vfs.Rules{WindowsSharing: seed%2 == 0})
+	m.mem.SetRules(vfs.Rules{WindowsSharing: seed%2 == 0, Reserves: seed%3 != 0})
 	must(m.mem.MkdirAll(dataDir, 0o755))
 	must(m.mem.SyncDir("/"))
 	m.boot()
@@ -118,6 +118,7 @@ func (m *model) boot() {
 			m.recreate(topic)
 			continue
 		}
+		must(e.mismatch(m.node, topic))
 		e.records, e.optedOut = m.read(topic), false
 		must(m.logs[topic].AwaitSynced())
 		m.want[topic] = e
@@ -155,6 +156,9 @@ func (m *model) step() {
 		}
 	}
 	m.check(m.cut(), m.want)
+	e = m.want[topic]
+	e.synced, e.optedOut = math.MaxInt64, false // a reader of the running node misses nothing
+	must(e.mismatch(m.node, topic))
 }
 
 // check demands of each partition the state before or after the operation.
@@ -185,8 +189,14 @@ func acknowledging(maxBytes int) func(*model, string, *expected) {
 	}
 }
 
-// kill ends the process, and keeps the page cache.
+// kill ends the process, and keeps the page cache. A log that does not sync must lose nothing.
 func (m *model) kill() {
+	for topic, e := range m.want {
+		if e.optedOut {
+			e.synced = m.logs[topic].LogEndOffset()
+			m.want[topic] = e
+		}
+	}
 	m.disk.SetInject(errorfs.FailFrom(0, syscall.EIO))
 	m.syncer.Fail(syscall.EIO)
 	for _, l := range m.logs {
@@ -201,6 +211,11 @@ var operations = []struct {
 	do       func(m *model, topic string, e *expected)
 }{
 	{name: "append", do: appending(100)},
+	{name: "append several", do: func(m *model, topic string, e *expected) {
+		for range 6 {
+			appending(400)(m, topic, e)
+		}
+	}},
 	{name: "append", do: appending(5000)},
 	{name: "append", do: appending(9000)},
 	{name: "acknowledge", do: acknowledging(100)},
@@ -210,13 +225,10 @@ var operations = []struct {
 	{name: "acknowledge", do: acknowledging(9000)},
 	{name: "round", do: func(m *model, _ string, _ *expected) {
 		m.syncer.Start()
-		for len(m.queued) > 0 {
-			work := m.queued[0]
-			m.queued = m.queued[1:]
-			work()
-		}
+		m.runQueued()
 	}},
 	{name: "trim", do: func(m *model, _ string, _ *expected) {
+		must(m.syncer.WriteBuffers())
 		if err := m.syncer.Trim(); !vfs.Passing(err) {
 			must(err)
 		}

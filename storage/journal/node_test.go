@@ -18,7 +18,7 @@ import (
 const dataDir = "/data"
 
 // smallLimits let a few short appends reach each limit.
-var smallLimits = journal.Limits{InPlaceBytes: 6000, FrameBytes: 9000, FileBytes: 3 * 4096, MaxFileBytes: 3 * 4096}
+var smallLimits = journal.Limits{InPlaceBytes: 6000, FrameBytes: 9000, FileBytes: 3 * 4096, MaxFileBytes: 3 * 4096, StepBytes: 500}
 
 // A node is a log directory with its Syncer and its logs, driven as a broker drives them. Its methods
 // panic with an error, because the model also runs where a failure is expected.
@@ -57,6 +57,7 @@ func start(fs vfs.FS, changes ...func(*journal.Options)) *node {
 	o := journal.Options{
 		FS: fs, Dir: dataDir, Limits: smallLimits, InOrder: true, SyncVolume: dir.SyncVolumeFor, Ended: func(error) {},
 		Background: func(work func()) { n.queued = append(n.queued, work) },
+		Buffers:    &segment.Buffers{Bytes: 2000}, // they are used only on a disk that reserves
 	}
 	for _, change := range changes {
 		change(&o)
@@ -85,6 +86,14 @@ func (n *node) open(topic string, id uuid.UUID, clean bool) *partlog.Log {
 	must(err)
 	n.logs[topic], n.ids[topic] = l, id
 	return l
+}
+
+func (n *node) runQueued() {
+	for len(n.queued) > 0 {
+		work := n.queued[0]
+		n.queued = n.queued[1:]
+		work()
+	}
 }
 
 func (n *node) create(topic string, id int) *partlog.Log { return n.open(topic, topicID(id), false) }

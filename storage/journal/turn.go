@@ -1,6 +1,9 @@
 package journal
 
-import "cmp"
+import (
+	"cmp"
+	"slices"
+)
 
 // This file decides which of the two files takes a frame, and retires the other.
 
@@ -68,7 +71,7 @@ func (s *Syncer) other() *file {
 
 func (s *Syncer) retireInBackground(f *file) {
 	s.mu.Lock()
-	_ = s.retireLocked(f) // after a passing error, whoever needs the file tries again
+	_ = s.runRetirementLocked(f) // after a passing error, whoever needs the file tries again
 	err := s.err
 	s.mu.Unlock()
 	if err != nil {
@@ -76,8 +79,13 @@ func (s *Syncer) retireInBackground(f *file) {
 	}
 }
 
-// retireLocked makes f usable.
+// retireLocked makes f usable, as fast as the disk allows.
 func (s *Syncer) retireLocked(f *file) error {
+	f.awaited = f.state != usable
+	return s.runRetirementLocked(f)
+}
+
+func (s *Syncer) runRetirementLocked(f *file) error {
 	// A late frame would overwrite one of the file's next use.
 	for s.err == nil && (f.state == retiring || f.state == due && f.writing > 0) {
 		s.changed.Wait()
@@ -88,6 +96,9 @@ func (s *Syncer) retireLocked(f *file) error {
 	f.state = retiring
 	defer s.changed.Broadcast()
 	err := s.attemptLocked(func() error {
+		if err := s.writeBack(f); err != nil {
+			return err
+		}
 		if err := s.syncInPlace(f.shares); err != nil {
 			return err
 		}
@@ -97,8 +108,39 @@ func (s *Syncer) retireLocked(f *file) error {
 		f.state = due
 		return err
 	}
-	f.state, f.used, f.confirmed, f.shares, f.index = usable, 0, 0, nil, nil
+	f.state, f.awaited, f.used, f.confirmed, f.shares, f.index = usable, false, 0, 0, nil, nil
 	return nil
+}
+
+// writeBack gives a retiring file's bytes to the disk in steps, between which the rounds get their turn.
+// The sync of all its segments at once would keep each acknowledgement waiting for the whole file.
+func (s *Syncer) writeBack(f *file) error {
+	var step []Segment
+	var bytes int64
+	for _, one := range f.shares {
+		for _, e := range one.extents {
+			step, bytes = append(step, e.segment), bytes+e.to-e.from
+		}
+		if bytes < s.o.Limits.StepBytes {
+			continue
+		}
+		if s.hurries(f) {
+			return nil
+		}
+		step = slices.Compact(step)
+		if err := each(len(step), s.o.InOrder, func(i int) error { return step[i].WriteBackLog() }); err != nil {
+			return err
+		}
+		step, bytes = step[:0], 0
+	}
+	return nil
+}
+
+// hurries reports whether a retiring file is needed, or soon will be.
+func (s *Syncer) hurries(f *file) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return f.awaited || s.current.used > f.used*3/4
 }
 
 // evictLocked retires files until none is selected.

@@ -124,7 +124,7 @@ func (l *Log) appendBatchLocked(b record.Batch, epoch record.LeaderEpoch, o appe
 		l.epochs.Assign(epoch, base)
 	}
 	active := l.last()
-	if err := active.Append(b, c.IndexIntervalBytes); err != nil {
+	if err := l.writeLocked(active, b, c); err != nil {
 		return info, l.failed("append", err)
 	}
 	if err := l.applyLocked(b, active); err != nil {

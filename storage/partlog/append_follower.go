@@ -122,7 +122,7 @@ func nextRun(b []byte, segmentBytes int) run {
 
 func (l *Log) appendRunLocked(b []byte, c *Config) error {
 	active := l.last()
-	if err := active.Append(b, c.IndexIntervalBytes); err != nil {
+	if err := l.writeLocked(active, b, c); err != nil {
 		return err
 	}
 	for len(b) > 0 {

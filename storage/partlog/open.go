@@ -38,6 +38,9 @@ func Open(o Options) (*Log, error) {
 		var readings atomic.Int64
 		l.clock = func() int64 { return readings.Add(segment.VerifiedForMs) }
 	}
+	if o.Syncer != nil {
+		l.buffers = o.Syncer.Buffers()
+	}
 	l.budget = o.Producers
 	l.producers.SetLimit(l.budget.perLog())
 	if l.handles == nil {

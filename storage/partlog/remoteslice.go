@@ -42,6 +42,7 @@ func (f *remoteFile) Name() string                     { return f.batches.Name }
 func (f *remoteFile) Size() (int64, error)             { return f.Reader.Size(), nil }
 func (*remoteFile) Close() error                       { return nil }
 func (*remoteFile) Sync() error                        { return nil }
+func (*remoteFile) WriteBack() error                   { return nil }
 func (*remoteFile) Reserve(int64, int64) bool          { return false }
 func (*remoteFile) Truncate(int64) error               { return fs.ErrPermission }
 func (*remoteFile) WriteAt([]byte, int64) (int, error) { return 0, fs.ErrPermission }

@@ -2,6 +2,7 @@ package partlog
 
 import (
 	"sluice/storage/journal"
+	"sluice/storage/segment"
 )
 
 // A log that has a Syncer reports each append to it, and a round makes the append durable; package
@@ -49,8 +50,20 @@ func (l *Log) SetSyncing(on bool) {
 	}
 	if on {
 		l.reportUnsyncedLocked()
+	} else if err := l.last().WriteBuffer(); err != nil { // Synced would cover bytes that a kill loses
+		_ = l.failed("append", err)
+		return
 	}
 	l.syncing.Store(on)
+}
+
+// writeLocked appends to the active segment. Only the journal makes a buffer safe: a log that does not
+// sync must lose nothing when its process is killed.
+func (l *Log) writeLocked(active *segment.Segment, batches []byte, c *Config) error {
+	if l.syncing.Load() {
+		return active.AppendBuffered(batches, c.IndexIntervalBytes)
+	}
+	return active.Append(batches, c.IndexIntervalBytes)
 }
 
 // Syncing reports whether an append needs a round before Synced covers it.

@@ -121,7 +121,7 @@ func (s *Segment) Seal(offset int64) error {
 	}
 	defer s.log.release()
 	s.size.Store(position) // first, so that no reader looks past the new end
-	if err := f.Truncate(position); err != nil {
+	if err := s.truncate(f, position); err != nil {
 		return err
 	}
 	return s.syncing.Sync(f)

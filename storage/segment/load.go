@@ -305,7 +305,7 @@ func (s *Segment) cut(offset, size int64, indexIntervalBytes int) error {
 		return err
 	}
 	defer s.log.release()
-	if err := f.Truncate(size); err != nil {
+	if err := s.truncate(f, size); err != nil {
 		return err
 	}
 	if err := s.syncing.Sync(f); err != nil {

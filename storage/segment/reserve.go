@@ -3,35 +3,48 @@ package segment
 import "sluice/storage/vfs"
 
 // A growing log preallocates disk space in large steps, which is cheaper than allocating on each
-// write. A small log preallocates nothing, and a large one at most a quarter of its size.
+// write. A small log preallocates only for its buffer, and a large one at most a quarter of its size.
 const (
 	reserveFrom     = 1 << 20 // bytes
 	maxReserveBytes = 16 << 20
 	reservePart     = 4
+	bufferedSpare   = 128 << 10
 )
 
 // reservation tracks the space preallocated past a log file's end. The writer owns it.
 type reservation struct {
-	least int64 // Options.SpareBytes
-	to    int64 // exclusive end of the requested range
-	held  bool  // there may be space to release
+	least   int64 // Options.SpareBytes
+	to      int64 // exclusive end of the requested range
+	granted int64 // exclusive end of the range that is certainly reserved
+	held    bool  // there may be space to release
 }
 
-// ahead preallocates, if due, before length bytes are appended at end.
-func (r *reservation) ahead(f vfs.File, end, length int64) {
+// ahead preallocates, if due, before length bytes are appended at end. It reports whether they have space.
+func (r *reservation) ahead(f vfs.File, end, length int64, buffered bool) bool {
 	spare := r.least
+	if buffered {
+		spare = max(spare, bufferedSpare)
+	}
 	if end >= reserveFrom {
 		spare = max(spare, min(end/reservePart, maxReserveBytes))
 	}
-	if spare == 0 || end+length+r.least/2 <= r.to {
-		return
+	if spare > 0 && end+length+r.least/2 > r.to {
+		to := end + length + spare
+		reserved := f.Reserve(end, to-end)
+		if reserved {
+			r.held, r.granted = true, to
+		}
+		if reserved || r.least == 0 { // with SpareBytes, retry until it succeeds
+			r.to = to
+		}
 	}
-	to := end + length + spare
-	reserved := f.Reserve(end, to-end)
-	r.held = r.held || reserved
-	if reserved || r.least == 0 { // with SpareBytes, retry until it succeeds
-		r.to = to
-	}
+	return end+length <= r.granted
+}
+
+// truncate cuts the log file, which also releases the space beyond it.
+func (s *Segment) truncate(f vfs.File, size int64) error {
+	s.reservation.to, s.reservation.granted = 0, 0
+	return f.Truncate(size)
 }
 
 // found returns the reservation to assume for an existing file, which a killed process may not have
@@ -51,12 +64,12 @@ func (s *Segment) releaseReserved() error {
 	}
 	defer s.log.release()
 	writtenMs, unknown := s.Modified()
-	if err := f.Truncate(s.size.Load()); err != nil {
+	if err := s.truncate(f, s.size.Load()); err != nil {
 		return err
 	}
 	if unknown == nil {
 		_ = s.SetModified(writtenMs) // or the built-in retention would start again
 	}
-	s.reservation = reservation{}
+	s.reservation.held = false
 	return nil
 }

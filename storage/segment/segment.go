@@ -22,9 +22,10 @@ type Options struct {
 	Dir        string
 	BaseOffset int64
 	Handles    *Handles
-	CreatedMs  int64 // used for time-based rolling if records have no timestamp
-	JitterMs   int64 // subtracted from segment.ms
-	SpareBytes int64 // always preallocated, where supported, so that appends succeed on a full disk
+	CreatedMs  int64    // used for time-based rolling if records have no timestamp
+	JitterMs   int64    // subtracted from segment.ms
+	SpareBytes int64    // always preallocated, where supported, so that appends succeed on a full disk
+	Buffers    *Buffers // for AppendBuffered; may be nil
 }
 
 // Segment is one segment.
@@ -51,6 +52,7 @@ type Segment struct {
 	quarantined atomic.Pointer[[]Damage]
 	verified    verifiedRuns
 	emptyRuns   emptyRuns
+	buffer      buffer
 	syncing     vfs.SyncGuard // for every sync of the log file
 
 	// The largest timestamp, and the last offset of the first batch that has it. A loaded segment
@@ -80,6 +82,8 @@ func New(o Options) *Segment {
 	s.log.owner, s.offsets.handle.owner, s.times.handle.owner, s.txns.handle.owner = s, s, s, s
 	s.log.kind, s.offsets.handle.kind, s.times.handle.kind, s.txns.handle.kind = logFile, offsetFile, timeFile, txnFile
 	s.offsets.entryBytes, s.times.entryBytes = offsetEntryBytes, timeEntryBytes
+	s.buffer.source = o.Buffers
+	s.buffer.from.Store(allWritten)
 	s.nextOffset.Store(o.BaseOffset)
 	s.setMax(record.NoTimestamp, o.BaseOffset)
 	s.lastTime = timeEntry{timestampMs: record.NoTimestamp}
@@ -166,7 +170,12 @@ func (s *Segment) Modified() (int64, error) {
 }
 
 // SetModified sets the time of the last write, in milliseconds.
-func (s *Segment) SetModified(atMs int64) error { return s.fs.SetModified(s.path(logFile), atMs) }
+func (s *Segment) SetModified(atMs int64) error {
+	if err := s.WriteBuffer(); err != nil { // or that write would set the time again
+		return err
+	}
+	return s.fs.SetModified(s.path(logFile), atMs)
+}
 
 // fits reports whether an offset can be written relative to the base offset.
 func (s *Segment) fits(offset int64) bool {
@@ -264,15 +273,27 @@ func (s *Segment) FirstTimestamp() (int64, error) {
 // Append writes complete, validated batches that continue the segment, in one write. After an error
 // the end of the file is unknown.
 func (s *Segment) Append(batches []byte, indexIntervalBytes int) error {
+	return s.append(batches, indexIntervalBytes, false)
+}
+
+// AppendBuffered is Append for batches that a journal will have, and that may therefore reach the file later.
+func (s *Segment) AppendBuffered(batches []byte, indexIntervalBytes int) error {
+	return s.append(batches, indexIntervalBytes, s.buffer.wants(len(batches)))
+}
+
+func (s *Segment) append(batches []byte, indexIntervalBytes int, buffered bool) error {
 	f, err := s.openForAppend()
 	if err != nil {
 		return err
 	}
 	defer s.log.release()
 	position := s.size.Load()
-	s.reservation.ahead(f, position, int64(len(batches)))
-	if _, err := f.WriteAt(batches, position); err != nil {
-		return err
+	// Without the space, a full disk would refuse the bytes only after their acknowledgement.
+	buffered = s.reservation.ahead(f, position, int64(len(batches)), buffered) && buffered
+	if !buffered || !s.buffer.add(f.(*bufferedFile).File, batches, position) {
+		if _, err := f.WriteAt(batches, position); err != nil {
+			return err
+		}
 	}
 	s.size.Store(position + int64(len(batches))) // first: a reader must not find an index entry beyond the end
 	next := int64(0)
@@ -298,7 +319,7 @@ func (s *Segment) DropFailedWrite() error {
 		return err
 	}
 	defer s.log.release()
-	return f.Truncate(s.size.Load())
+	return s.truncate(f, s.size.Load())
 }
 
 func (s *Segment) openForAppend() (vfs.File, error) {
@@ -360,6 +381,9 @@ func (s *Segment) indexTime() error {
 func (s *Segment) Finish() error {
 	if !s.created {
 		return nil
+	}
+	if err := s.WriteBuffer(); err != nil { // or a kill could leave a gap before the next segment
+		return err
 	}
 	if err := s.indexTime(); err != nil {
 		return err
@@ -479,4 +503,5 @@ func (s *Segment) Close() {
 	for _, h := range s.handlesOf() {
 		h.close()
 	}
+	s.buffer.drop()
 }

@@ -10,13 +10,21 @@ import (
 // The methods of this file serve package journal, and may run concurrently with the writer.
 
 // SyncLog makes the batches appended so far durable. The file must exist. After one failed sync, all fail.
-func (s *Segment) SyncLog() error {
+func (s *Segment) SyncLog() error { return s.guarded(s.syncing.Sync) }
+
+// WriteBackLog is vfs.File.WriteBack for the log file. Its failure is that of a sync.
+func (s *Segment) WriteBackLog() error { return s.guarded(s.syncing.WriteBack) }
+
+func (s *Segment) guarded(sync func(vfs.File) error) error {
+	if err := s.WriteBuffer(); err != nil { // outside the guard, because this may be repeated
+		return err
+	}
 	f, err := s.log.acquire()
 	if err != nil {
 		return err
 	}
 	defer s.log.release()
-	return s.syncing.Sync(f)
+	return sync(f)
 }
 
 // ReadLog fills b from a position of the log file.

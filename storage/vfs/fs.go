@@ -69,6 +69,9 @@ type File interface {
 	// allocated, even after a crash, until Truncate to the current size. Support is optional: false
 	// means that nothing was reserved.
 	Reserve(offset, length int64) bool
+	// WriteBack returns once the written bytes have left for the disk, so that a later Sync is short. It
+	// makes nothing durable, and support is optional. Its error is that of a Sync, which will not repeat it.
+	WriteBack() error
 	// Sync makes the bytes and the length durable, not the name.
 	Sync() error
 }

@@ -100,6 +100,7 @@ func TestFile_ReadsWhatWasWritten(t *testing.T) {
 		if n, err := f.ReadAt(p, 20_000); n != 0 || err != io.EOF {
 			t.Fatalf("read past the end: %d %v", n, err)
 		}
+		check(t, f.WriteBack())
 		check(t, f.Truncate(4095))
 		check(t, f.Truncate(4097)) // what was cut must read as zeros
 		if got, want := readOpen(t, f)[4090:], "\x00\x00\x00\x00a\x00\x00"; got != want {

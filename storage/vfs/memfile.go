@@ -224,7 +224,9 @@ func (f *memFile) Truncate(size int64) error {
 	return f.change("truncate", size >= 0, func(int64) int64 { return size }, func(c *content) { c.truncate(size) })
 }
 
-func (f *memFile) Reserve(int64, int64) bool { return false }
+func (f *memFile) Reserve(int64, int64) bool { return f.fs.rules.Reserves }
+
+func (f *memFile) WriteBack() error { return nil }
 
 func (f *memFile) Size() (int64, error) {
 	f.fs.gate.RLock()

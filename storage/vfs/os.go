@@ -123,4 +123,5 @@ func (f osFile) Size() (int64, error) {
 }
 
 func (f osFile) Reserve(offset, length int64) bool { return reserve(f.File, offset, length) }
+func (f osFile) WriteBack() error                  { return writeBack(f.File) }
 func (f osFile) Sync() error                       { return syncFile(f.File) }

@@ -10,11 +10,12 @@ import (
 )
 
 // syncFile uses fdatasync, which persists the length but skips fsync's write of the modification time.
-func syncFile(f *os.File) error {
-	err := blockingSync(f, unix.SYS_FDATASYNC)
+func syncFile(f *os.File) error { return dropIfFailed(f, blockingSync(f, unix.SYS_FDATASYNC)) }
+
+// dropIfFailed returns err. The kernel keeps the pages that it could not write, and marks them as clean.
+// The next start would read them from the cache, and take their records for durable.
+func dropIfFailed(f *os.File, err error) error {
 	if err != nil {
-		// The kernel keeps the pages that it could not write, and marks them as clean. The next start
-		// would read them from the cache, and take their records for durable.
 		_ = control(f, func(fd int) error { return unix.Fadvise(fd, 0, 0, unix.FADV_DONTNEED) })
 	}
 	return err
@@ -35,11 +36,7 @@ func skipAccessTimes(f *os.File) {
 // takes one system call and, on a disk with forced unit access, no flush of its cache. It returns nil
 // on other file systems than ext4 and XFS, which may ignore the flags, and on disks with large sectors.
 func openDirect(name string, flag int, perm fs.FileMode) *os.File {
-	var mount unix.Statfs_t
-	if unix.Statfs(path.Dir(name), &mount) != nil {
-		return nil
-	}
-	if kind := uint32(mount.Type); kind != unix.EXT4_SUPER_MAGIC && kind != unix.XFS_SUPER_MAGIC {
+	if !writesInPlace(path.Dir(name)) {
 		return nil
 	}
 	f, err := os.OpenFile(name, flag|unix.O_DIRECT|unix.O_DSYNC, perm)
@@ -95,4 +92,15 @@ func sizesOf(s *unix.Statfs_t) (totalBytes, freeBytes int64) {
 		return -1, -1
 	}
 	return int64(s.Blocks) * s.Frsize, int64(s.Bavail) * s.Frsize
+}
+
+// writesInPlace reports whether a directory is on ext4 or XFS. Only those are known to honour direct
+// writes, and to keep the space of File.Reserve.
+func writesInPlace(dir string) bool {
+	var mount unix.Statfs_t
+	if unix.Statfs(dir, &mount) != nil {
+		return false
+	}
+	kind := uint32(mount.Type)
+	return kind == unix.EXT4_SUPER_MAGIC || kind == unix.XFS_SUPER_MAGIC
 }

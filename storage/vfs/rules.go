@@ -17,6 +17,8 @@ type Rules struct {
 	// WindowsSharing refuses with ErrInUse to remove, rename or replace a file that is open or
 	// locked, and to rename a directory that contains one.
 	WindowsSharing bool
+	// Reserves lets File.Reserve succeed, as on ext4. It sets no space aside, so do not add a capacity.
+	Reserves bool
 }
 
 // SetRules sets the rules of m and of its clones. Call it before first use.
@@ -32,6 +34,18 @@ func RenamesOpenFiles(fsys FS) bool {
 		return RenamesOpenFiles(fsys.Unwrap())
 	}
 	return runtime.GOOS != "windows"
+}
+
+// KeepsReserved reports whether a write to the space of File.Reserve succeeds in dir, also on a full
+// disk. ZFS, for example, reports success and reserves nothing. It looks through wrappers likewise.
+func KeepsReserved(fsys FS, dir string) bool {
+	switch fsys := fsys.(type) {
+	case *Mem:
+		return fsys.rules.Reserves
+	case interface{ Unwrap() FS }:
+		return KeepsReserved(fsys.Unwrap(), dir)
+	}
+	return writesInPlace(dir)
 }
 
 // key is the same for all spellings of one name.

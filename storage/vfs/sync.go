@@ -30,11 +30,16 @@ type SyncGuard struct {
 }
 
 // Sync syncs f, unless an earlier sync has failed. It returns the first failure.
-func (g *SyncGuard) Sync(f File) error {
+func (g *SyncGuard) Sync(f File) error { return g.run(f, File.Sync) }
+
+// WriteBack is Sync for File.WriteBack, which can take the report of a lost write too.
+func (g *SyncGuard) WriteBack(f File) error { return g.run(f, File.WriteBack) }
+
+func (g *SyncGuard) run(f File, sync func(File) error) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.err == nil {
-		g.err = f.Sync()
+		g.err = sync(f)
 	}
 	return g.err
 }

@@ -165,6 +165,8 @@ func (f *timedFile) Reserve(offset, length int64) bool {
 	return f.File.Reserve(offset, length)
 }
 
+func (f *timedFile) WriteBack() error { return f.timer.run(change, f.File.WriteBack) }
+
 func (f *timedFile) Sync() error {
 	if f.direct {
 		return f.File.Sync()

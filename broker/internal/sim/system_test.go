@@ -23,7 +23,9 @@ type system struct {
 func drawSystem(seed uint64) system {
 	r := rand.New(rand.NewPCG(seed, 11))
 	linux, macOS, windows := vfs.Rules{}, vfs.Rules{FoldCase: true}, vfs.Rules{FoldCase: true, WindowsSharing: true}
-	return system{rules: []vfs.Rules{linux, linux, macOS, windows}[r.IntN(4)], fills: r.IntN(2) == 0, acceptsGap: r.IntN(2) == 0, pulses: r.IntN(3) > 0}
+	s := system{rules: []vfs.Rules{linux, linux, macOS, windows}[r.IntN(4)], fills: r.IntN(2) == 0, acceptsGap: r.IntN(2) == 0, pulses: r.IntN(3) > 0}
+	s.rules.Reserves = s.rules == linux && !s.fills // busy logs then buffer their appends
+	return s
 }
 
 // passingTopic names the topic that comes and goes. Where case is folded, its directories have the

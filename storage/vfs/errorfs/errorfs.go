@@ -30,6 +30,7 @@ const (
 	OpWrite     Op = "write"
 	OpSize      Op = "size"
 	OpTruncate  Op = "truncate"
+	OpWriteBack Op = "writeback"
 	OpSync      Op = "sync"
 	OpClose     Op = "close"
 )
@@ -116,8 +117,8 @@ func (f *FS) Count() int { return int(f.count.Load()) }
 func (f *FS) check(op Op, path string) error {
 	n := f.count.Add(1)
 	if err := (*f.inject.Load())(op, path, int(n)); err != nil {
-		if op == OpSyncDir {
-			op = OpSync // the os package has one name for both
+		if op == OpSyncDir || op == OpWriteBack {
+			op = OpSync // vfs.SyncFailed knows them by this name
 		}
 		return &fs.PathError{Op: string(op), Path: path, Err: err}
 	}

@@ -53,6 +53,13 @@ func (f *fsFile) Truncate(size int64) error {
 	return f.inner.Truncate(size)
 }
 
+func (f *fsFile) WriteBack() error {
+	if err := f.fs.check(OpWriteBack, f.Name()); err != nil {
+		return err
+	}
+	return f.inner.WriteBack()
+}
+
 func (f *fsFile) Sync() error {
 	if err := f.fs.check(OpSync, f.Name()); err != nil {
 		return err

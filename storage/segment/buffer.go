@@ -1,0 +1,236 @@
+package segment
+
+// A write of a small batch to the page cache costs more than all else that the broker does for it, and
+// the journal would read it back at once. So a busy segment collects small appends in a buffer. That is
+// safe only for a log that reports each append to its journal, which has them until SyncLog.
+//
+// Every user of the log file gets it as a bufferedFile, so none can miss those bytes.
+
+import (
+	"errors"
+	"io"
+	"math"
+	"sync"
+	"sync/atomic"
+	"syscall"
+
+	"sluice/internal/memory"
+	"sluice/storage/vfs"
+)
+
+// Buffers supplies the segments of a directory with buffers. Its file system must keep the space that
+// File.Reserve has granted, or a full disk would fail a write that was acknowledged long before.
+type Buffers struct {
+	// Memory counts the buffers. Without memory, an append goes straight to the file. May be nil.
+	Memory *memory.Pool
+	// Bytes is the size of a buffer. It takes appends of less than a quarter of that: for a larger one,
+	// the copy costs more than the system calls that it saves.
+	Bytes int
+	// BusyAppends is the number of small appends between two calls of EndPeriod from which a segment
+	// uses a buffer. A quiet one would gain nothing, and other programs should see its records at once.
+	BusyAppends int32
+
+	free sync.Pool
+}
+
+// NewBuffers returns those of a broker.
+func NewBuffers(pool *memory.Pool) *Buffers {
+	return &Buffers{Memory: pool, Bytes: 32 << 10, BusyAppends: 8}
+}
+
+// get returns nil if the memory is short.
+func (b *Buffers) get() *[]byte {
+	if !b.Memory.TryReserve(int64(b.Bytes)) {
+		return nil
+	}
+	if bytes, ok := b.free.Get().(*[]byte); ok {
+		return bytes
+	}
+	return new(make([]byte, 0, b.Bytes))
+}
+
+func (b *Buffers) put(bytes *[]byte) {
+	*bytes = (*bytes)[:0]
+	b.free.Put(bytes)
+	b.Memory.Release(int64(b.Bytes))
+}
+
+// buffer has the last bytes of a log file, which the file lacks.
+type buffer struct {
+	source  *Buffers // nil if the segment never buffers
+	appends atomic.Int32
+	from    atomic.Int64 // the position of the bytes, or allWritten; written under mu
+
+	mu    sync.Mutex // also held while the bytes are written
+	bytes *[]byte    // nil unless there are some
+}
+
+const allWritten = math.MaxInt64
+
+// wants counts an append, and reports whether it is worth buffering.
+func (b *buffer) wants(bytes int) bool {
+	return b.source != nil && bytes < b.source.Bytes/4 && b.appends.Add(1) > b.source.BusyAppends
+}
+
+// add reports whether it has taken the bytes that follow a position of f.
+func (b *buffer) add(f vfs.File, bytes []byte, position int64) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	// The caller's own write repeats a failed one, and reports the error.
+	if b.bytes != nil && len(*b.bytes)+len(bytes) > b.source.Bytes && b.writeLocked(f) != nil {
+		return false
+	}
+	if b.bytes == nil {
+		b.bytes = b.source.get()
+		if b.bytes == nil {
+			return false
+		}
+		b.from.Store(position)
+	}
+	*b.bytes = append(*b.bytes, bytes...)
+	return true
+}
+
+// write moves the bytes to f. After an error they stay, so that every later sync fails or writes them.
+func (b *buffer) write(f vfs.File) error {
+	if b.from.Load() == allWritten {
+		return nil
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.writeLocked(f)
+}
+
+func (b *buffer) writeLocked(f vfs.File) error {
+	if b.bytes == nil {
+		return nil
+	}
+	if _, err := f.WriteAt(*b.bytes, b.from.Load()); err != nil {
+		return err
+	}
+	b.dropLocked()
+	return nil
+}
+
+func (b *buffer) dropLocked() {
+	if b.bytes != nil {
+		b.source.put(b.bytes)
+		b.bytes = nil
+		b.from.Store(allWritten)
+	}
+}
+
+// drop frees the memory of a closed segment. It has bytes only after a failure, which keeps the journal.
+func (b *buffer) drop() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.dropLocked()
+}
+
+// readEnd copies what the buffer has of a read. The first head bytes are left to the file.
+func (b *buffer) readEnd(p []byte, position int64) (head, copied int) {
+	if position+int64(len(p)) <= b.from.Load() {
+		return len(p), 0
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	from := b.from.Load()
+	if position+int64(len(p)) <= from {
+		return len(p), 0
+	}
+	head = int(max(from-position, 0))
+	skipped := min(max(position-from, 0), int64(len(*b.bytes)))
+	return head, copy(p[head:], (*b.bytes)[skipped:])
+}
+
+// A bufferedFile is a log file with its buffer. A read sees both, and whatever else depends on the file's
+// content writes the buffer first.
+type bufferedFile struct {
+	vfs.File
+	buffer *buffer
+}
+
+func (f *bufferedFile) ReadAt(p []byte, position int64) (int, error) {
+	head, copied := f.buffer.readEnd(p, position)
+	if head > 0 {
+		if n, err := f.File.ReadAt(p[:head], position); n < head {
+			return n, err
+		}
+	}
+	if head+copied < len(p) {
+		return head + copied, io.EOF
+	}
+	return len(p), nil
+}
+
+func (f *bufferedFile) WriteAt(p []byte, position int64) (int, error) {
+	if err := f.buffer.write(f.File); err != nil {
+		return 0, err
+	}
+	return f.File.WriteAt(p, position)
+}
+
+func (f *bufferedFile) Size() (int64, error) {
+	if err := f.buffer.write(f.File); err != nil {
+		return 0, err
+	}
+	return f.File.Size()
+}
+
+func (f *bufferedFile) Truncate(size int64) error {
+	if err := f.buffer.write(f.File); err != nil {
+		return err
+	}
+	return f.File.Truncate(size)
+}
+
+func (f *bufferedFile) Sync() error {
+	if err := f.buffer.write(f.File); err != nil {
+		return err
+	}
+	return f.File.Sync()
+}
+
+func (f *bufferedFile) WriteBack() error {
+	if err := f.buffer.write(f.File); err != nil {
+		return err
+	}
+	return f.File.WriteBack()
+}
+
+// SyscallConn implements syscall.Conn, for sendfile.
+func (f *bufferedFile) SyscallConn() (syscall.RawConn, error) {
+	conn, ok := f.File.(syscall.Conn)
+	if !ok {
+		return nil, errors.ErrUnsupported
+	}
+	if err := f.buffer.write(f.File); err != nil {
+		return nil, err
+	}
+	return conn.SyscallConn()
+}
+
+// WriteBuffer moves the buffered bytes to the log file, and frees their memory. It may run concurrently
+// with the writer.
+func (s *Segment) WriteBuffer() error {
+	if s.buffer.from.Load() == allWritten {
+		return nil
+	}
+	f, err := s.log.acquire()
+	if err != nil {
+		return err
+	}
+	defer s.log.release()
+	return s.buffer.write(f.(*bufferedFile).File)
+}
+
+// EndPeriod is WriteBuffer for the caller that repeats it about once a second. A segment that has had
+// few appends since the last call stops buffering.
+func (s *Segment) EndPeriod() error {
+	if b := &s.buffer; b.source != nil {
+		if appends := b.appends.Swap(0); appends >= 2*b.source.BusyAppends {
+			b.appends.Store(b.source.BusyAppends)
+		}
+	}
+	return s.WriteBuffer()
+}
