@@ -23,7 +23,7 @@ func Parts(host addon.Host) addon.Parts {
 	open := func(b *addon.Broker) error {
 		options = Options{
 			NodeID: int32(env.ID), Dev: env.Dev, Static: env.Static, Config: host.Config, Image: host.Image, CatchUp: b.CatchUp,
-			InCluster: b.InCluster, Expiring: expiring,
+			InCluster: b.InCluster, ProducerID: b.ProducerID, Expiring: expiring,
 			State: func() *topiclog.Table { return b.State }, Brokers: b.Clients, Memory: env.Memory, SetupDone: env.Prepared,
 			Authenticator: b.Web.Authenticator, Authorizer: b.Web.Authorizer, Audit: b.Web.Audit,
 			TLS: b.Web.TLS, MaxConnections: b.Web.MaxConnections,

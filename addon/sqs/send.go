@@ -14,6 +14,7 @@ import (
 	"sluice/broker/share/jobcall"
 	"sluice/protocol/partitioner"
 	"sluice/protocol/record"
+	"sluice/protocol/topicpartition"
 )
 
 type sendInput struct {
@@ -181,13 +182,18 @@ func (c *call) produce(q *queue, records []record.Record) ([]sqswire.Position, [
 		return positions, errs
 	}
 	for partition, indexes := range q.partition(records) {
-		batch := record.NewBuilder(record.Unattributed())
+		key := topicpartition.Key{TopicID: q.own.ID, Index: partition}
+		producer := c.takeProducer(key)
+		batch := record.NewBuilder(producer)
 		nowMs := c.Clock.NowMs()
 		for _, i := range indexes {
 			records[i].TimestampMs = nowMs
 			batch.Add(records[i])
 		}
 		sent, err := c.produceBatch(q, partition, batch)
+		if err == nil { // the error may be about the producer
+			c.producers.release(key, producer)
+		}
 		for n, i := range indexes {
 			errs[i] = err
 			if err == nil {

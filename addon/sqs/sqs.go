@@ -28,6 +28,7 @@ import (
 	"sluice/broker/web/login"
 	"sluice/internal/clock"
 	"sluice/internal/memory"
+	"sluice/protocol/record"
 	"sluice/replication/metadata"
 )
 
@@ -44,8 +45,9 @@ type Options struct {
 	Static        *config.Broker // chooses the listener, as it does for the admin port
 	Config        func() *config.Broker
 	Image         func() *metadata.Image
-	CatchUp       func(context.Context) error // that of service.Options
-	InCluster     func() bool                 // that of addon.Broker
+	CatchUp       func(context.Context) error      // that of service.Options
+	InCluster     func() bool                      // that of addon.Broker
+	ProducerID    func() (record.ProducerID, bool) // that of addon.Broker
 	Expiring      *ExpiringKey
 	Brokers       *localclient.Brokers
 	State         func() *topiclog.Table
@@ -79,6 +81,7 @@ type Server struct {
 	responses responseBudget
 	changing  changes
 	pauses    pauses
+	producers producers
 }
 
 // New returns a server that owns listener, unless it fails. Serve starts it.

@@ -27,6 +27,7 @@ import (
 	"sluice/internal/clock"
 	"sluice/internal/memory"
 	"sluice/internal/wake"
+	"sluice/protocol/record"
 	"sluice/replication/metadata"
 	"sluice/replication/quorum"
 	"sluice/replication/replica"
@@ -118,6 +119,9 @@ type Broker struct {
 	Connect func(use string) backend.Peers
 	// Clients reaches the brokers on behalf of a user.
 	Clients *localclient.Brokers
+
+	// ProducerID returns an unused ID. Without one, it returns false and asks the controller for more.
+	ProducerID func() (record.ProducerID, bool)
 
 	Replicas *replica.Set
 	// EnsureTopic creates an internal topic unless it exists, and Partition returns the log in one.

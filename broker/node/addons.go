@@ -10,6 +10,7 @@ import (
 	"sluice/broker/config"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/node/datadir"
+	"sluice/protocol/record"
 	"sluice/replication/controller"
 	"sluice/replication/replica"
 )
@@ -78,6 +79,7 @@ func (n *Node) offer(background context.Context) *addon.Broker {
 		Channel:   n.channel, Connect: func(use string) backend.Peers { return n.newBrokers(use) }, Clients: n.localClients,
 		Replicas: n.replicas, EnsureTopic: n.topicCreator().Ensure, Partition: n.newPartition,
 		AwaitBrokers: n.topicCreator().AwaitBrokers,
+		ProducerID:   func() (record.ProducerID, bool) { return n.producerIDs.Take() },
 		State:        n.state, StateChanged: n.stateChanged,
 		Web: addon.Web{
 			Authenticator: n.sasl, Authorizer: n.authorizer, Audit: n.audit, Refusals: n.refusals, MaxConnections: maxEndpointConnections(),

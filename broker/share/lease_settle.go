@@ -114,7 +114,8 @@ func (p *sharePartition) changeLocked(c jobcall.Change, standing delivery.Standi
 	deliveries, holder := p.window.Delivery(c.Offset)
 	released := late && holder == ""
 	switch {
-	case standing == delivery.Over:
+	// Of an earlier leader's record, a repeated delete is far more likely than a late one of a dead letter.
+	case standing == delivery.Over, p.window.Inherited(c.Offset):
 		return jobcall.Gone
 	case standing == delivery.Unknown, standing == delivery.GivenUp, late && p.queue.Policy.KeyOrder:
 		return jobcall.Lost

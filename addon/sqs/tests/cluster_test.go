@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/addon/queue"
@@ -57,6 +58,60 @@ func TestVisibility_SurvivesANewLeader(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestSend_IsStoredOnceThroughAChangeOfLeader(t *testing.T) {
+	t.Parallel()
+	for _, q := range []string{"q", "q.fifo"} {
+		runSQS(t, 3, func(w *brokertest.Cluster, c sqsClient) {
+			c.create(q)
+			w.Must(w.Controls.MoveLeader(w.Context(), q, 0, 2))
+			c.send(q, "a1")
+			// Node 1 gets the batch, and leads before node 3 has confirmed it.
+			w.Must(w.Controls.SlowFollower(w.Context(), 3, 2*time.Second))
+			w.Pass(time.Second)
+			var sending sync.WaitGroup
+			sending.Go(func() { c.send(q, "a2") })
+			w.Pass(100 * time.Millisecond)
+			w.Must(w.Controls.MoveLeader(w.Context(), q, 0, 1))
+			sending.Wait()
+			c.send(q, "a3")
+			w.Equal(len(w.CommittedRecords(q)), "3")
+			c.receive(q, "a1 a2 a3")
+		})
+	}
+}
+
+func TestSend_NeedsNoController(t *testing.T) {
+	t.Parallel()
+	runSQS(t, 3, func(w *brokertest.Cluster, c sqsClient) {
+		c.create("q")
+		w.Must(w.Admin.AlterPartitionAssignments(w.Context(), kadm.AlterPartitionAssignmentsReq{"q": {0: {1}}}))
+		w.Pass(time.Minute)
+		w.Must(w.Controls.IsolateNode(w.Context(), 2))
+		w.Must(w.Controls.IsolateNode(w.Context(), 3))
+		c.send("q", "a", "b")
+		w.Must(w.Controls.HealNode(w.Context(), 2))
+		w.Must(w.Controls.HealNode(w.Context(), 3))
+		w.Pass(time.Minute)
+		c.receive("q", "a b")
+	})
+}
+
+func TestDelete_CanBeRepeatedUnderANewLeader(t *testing.T) {
+	t.Parallel()
+	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
+		c.create("dead")
+		c.create("q", "RedrivePolicy", redriveTo("dead", 1))
+		c.send("q", "a")
+		handle := c.receive("q", "a")[0].handle()
+		c.do("DeleteMessage", "q", handle)
+		c.send("q", "b")
+		w.Restart(1)
+		c.do("DeleteMessage", "q", handle)
+		c.receive("q", "b")
+		c.receive("dead", "")
+	})
 }
 
 func TestFIFO_ADeposedLeaderDeliversNothing(t *testing.T) {

@@ -25,6 +25,9 @@ type handleModel struct {
 	handles     []sqsMessage
 	deleted     map[string]bool      // by body
 	hidden      map[string]time.Time // until when, by body
+	// A new leader confirms a delete without knowing whether an earlier one has made a dead letter.
+	earlier  int             // the number of handles at the last restart
+	doubtful map[string]bool // by body: deleted with one of those
 
 	numbered int          // the messages sent, including those that a restore has removed
 	saved    *handleModel // sent and deleted at the snapshot; nil before the first
@@ -33,7 +36,7 @@ type handleModel struct {
 func (m *handleModel) poll(queue string) []sqsMessage {
 	messages := m.do("ReceiveMessage", queue, object{"MaxNumberOfMessages": 1 + m.rng.IntN(10), "VisibilityTimeout": 100}).Messages
 	for _, got := range messages {
-		if m.deleted[got.Body] || time.Now().Before(m.hidden[got.Body]) {
+		if m.deleted[got.Body] && (queue != m.dead || !m.doubtful[got.Body]) || time.Now().Before(m.hidden[got.Body]) {
 			m.Fatalf("%s delivered %s, which is deleted (%v) or hidden", queue, got.Body, m.deleted[got.Body])
 		}
 	}
@@ -69,6 +72,7 @@ func (m *handleModel) step() {
 	case n < 65:
 		if h := m.recentHandle(); m.try("DeleteMessage", m.queue, h.handle()).status == http.StatusOK {
 			m.deleted[h.Body] = true
+			m.doubtful[h.Body] = m.doubtful[h.Body] || slices.ContainsFunc(m.handles[:m.earlier], func(e sqsMessage) bool { return e.ReceiptHandle == h.ReceiptHandle })
 			delete(m.hidden, h.Body)
 		}
 	case n < 85:
@@ -83,10 +87,12 @@ func (m *handleModel) step() {
 		m.saveOrRestore()
 	case m.fifo:
 		m.RestartUnconverged(1)
+		m.earlier = len(m.handles)
 		m.receiveSome() // repeats an interrupted dead letter within the deduplication window
 	default:
 		m.finishDeadLetters()
 		m.RestartUnconverged(1)
+		m.earlier = len(m.handles)
 	}
 }
 
@@ -97,6 +103,7 @@ func (m *handleModel) finishDeadLetters() { m.Pass(time.Second) }
 // After a restore, new messages take the offsets that the clients' handles name.
 func (m *handleModel) saveOrRestore() {
 	clear(m.hidden) // both restart the broker
+	m.earlier = len(m.handles)
 	if m.saved == nil {
 		m.Must(m.Controls.SaveSnapshot(m.Context(), "model"))
 		m.saved = &handleModel{sent: slices.Clone(m.sent), deleted: maps.Clone(m.deleted)}
@@ -122,7 +129,7 @@ func TestReceiptHandleModel(t *testing.T) {
 				suffix := []string{"", ".fifo"}[seed%2]
 				m := &handleModel{
 					sqsClient: c, rng: rand.New(rand.NewPCG(seed, 1)), queue: "q" + suffix, dead: "dead" + suffix, fifo: suffix != "",
-					deleted: map[string]bool{}, hidden: map[string]time.Time{},
+					deleted: map[string]bool{}, doubtful: map[string]bool{}, hidden: map[string]time.Time{},
 				}
 				c.create(m.dead)
 				c.create(m.queue, "RedrivePolicy", redriveTo(m.dead, 1+int(seed)/2%3))

@@ -103,7 +103,10 @@ func (h *Handler) sendJobs(c *pipeline.Context, call *jobcall.Call, batch []byte
 		records = append(records, r)
 	}
 	return h.Shares.SendOnce(c, call, records, func(fresh []record.Record) (jobcall.Position, error) {
-		rebuilt, err := record.NewBuilder(record.Unattributed()).Add(fresh...).Build()
+		// By its producer, the log recognizes the repetition of a batch that is not yet committed.
+		header := record.Unattributed()
+		header.ProducerID, header.ProducerEpoch, header.BaseSequence = b.ProducerID(), b.ProducerEpoch(), b.BaseSequence()
+		rebuilt, err := record.NewBuilder(header).Add(fresh...).Build()
 		if err != nil {
 			return jobcall.Position{}, err
 		}

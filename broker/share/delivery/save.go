@@ -13,6 +13,7 @@ type Revision uint64
 func Restore(rules Rules, saved logrecord.ShareState) *Window {
 	w := New(max(saved.StartOffset, 0))
 	w.provisional = false
+	w.restoredStart = saved.StartOffset
 	if rules.DeadLetters {
 		w.givenUp = w.givenUp.with(Range{0, saved.StartOffset - 1})
 	}
@@ -38,6 +39,9 @@ func Restore(rules Rules, saved logrecord.ShareState) *Window {
 	w.tidy()
 	return w
 }
+
+// Inherited reports whether an earlier leader has finished a record, and left no trace of how.
+func (w *Window) Inherited(offset int64) bool { return offset < w.restoredStart }
 
 // Unsaved returns the latest revision, and whether it has yet to be saved.
 func (w *Window) Unsaved() (Revision, bool) { return w.revision, w.revision > w.saved }

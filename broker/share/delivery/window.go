@@ -98,6 +98,8 @@ type Window struct {
 	provisional bool
 	// givenUp outlasts the start offset. Restore fills it, and move adds each record that is archiving.
 	givenUp givenUp
+	// restoredStart is the start offset with which Restore has made the window, or 0.
+	restoredStart int64
 	// overdue outlasts a Queue. Expire adds to it while the window is watched, and a member's entries
 	// go with its answers, or with ReleaseAll.
 	overdue overdue

@@ -87,7 +87,7 @@ type Outcome int8
 // The outcomes. The values are on the wire.
 const (
 	Done    Outcome = iota // and saved, if it must be
-	Gone                   // the record was already finished, and has no dead letter
+	Gone                   // the record was already finished, and has no dead letter that this leader knows of
 	Lost                   // the lease has ended
 	TooLong                // the lease would exceed MaxLeaseMs
 )
