@@ -56,7 +56,14 @@ func (a *Accountant) limit(s Share, ownBytes int64) int64 {
 		givesWayTo[r] = a.held[r].Load()
 	}
 	givesWayTo[own] -= ownBytes
-	return s.beside(a.nodeBytes, a.hardBytes, givesWayTo[stored], givesWayTo[lasting]+givesWayTo[working]+givesWayTo[cached])
+	bytes := s.beside(a.nodeBytes, a.hardBytes, givesWayTo[stored], givesWayTo[lasting]+givesWayTo[working]+givesWayTo[cached])
+	if s == Connections {
+		// One application that takes a new ID at each start would otherwise evict the other clients. They
+		// keep the eighth that room leaves spare.
+		withoutIDs := givesWayTo[stored] - a.pools[Groups].Used() - a.pools[Transactions].Used()
+		bytes = max(bytes, min(s.beside(a.nodeBytes, a.hardBytes, withoutIDs, 0), a.hardBytes/8))
+	}
+	return bytes
 }
 
 // count records that a share has grown by bytes, which may be negative. Growth lowers the caches' limits.

@@ -174,6 +174,21 @@ func TestAccountant_ASoftLimitLowersNoShareOfStoredData(t *testing.T) {
 	}
 }
 
+func TestShares_IDsLeaveRoomForConnections(t *testing.T) {
+	for _, share := range []Share{Groups, Transactions} {
+		for _, nodeMiB := range []int64{64, 128, 256, 1024, 65536} {
+			nodeBytes := nodeMiB * mib
+			a := NewAccountant(nodeBytes)
+			a.Pool(share).Set(a.Pool(share).Limit())
+			connections := a.Pool(Connections).Limit()
+			sum := 2*a.Pool(share).Used() + connections + nodeBytes/8 + LargestRequest(nodeBytes) + JournalBytes
+			if connections != nodeBytes/8 || sum > nodeBytes {
+				t.Errorf("%d MiB full of %s have %d MiB for connections, and admit %d MiB", nodeMiB, share, connections/mib, sum/mib)
+			}
+		}
+	}
+}
+
 func TestShares_AddUpToTheMemory(t *testing.T) {
 	for _, nodeMiB := range []int64{64, 128, 239, 240, 256, 512, 1024, 65536} {
 		for eighths := range int64(9) { // of the partitions that the node admits
