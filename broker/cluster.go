@@ -96,8 +96,6 @@ func (c Config) ofCluster(n int) ([]Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	replicas := strconv.Itoa(min(n, 3))
-	inSync := strconv.Itoa(min(n, 2))
 	configs := make([]Config, n)
 	var voters []string
 	for i := range configs {
@@ -121,9 +119,6 @@ func (c Config) ofCluster(n int) ([]Config, error) {
 		}
 		node.Log = c.Log.With(zap.Int("node", i+1))
 		node.profile = map[string]string{
-			"offsets.topic.replication.factor":         replicas,
-			"transaction.state.log.replication.factor": replicas, "transaction.state.log.min.isr": inSync,
-			"share.coordinator.state.topic.replication.factor": replicas, "share.coordinator.state.topic.min.isr": inSync,
 			"listeners": "CONTROLLER://" + address,
 			// Loopback is reliable, so shorter timeouts safely speed up start and stop.
 			"controller.quorum.election.timeout.ms": "200", "broker.heartbeat.interval.ms": "300",

@@ -117,7 +117,7 @@ func (h *Handlers) describeResource(c *pipeline.Context, in *kmsg.DescribeConfig
 			return nil, &metadata.Error{Code: kerr.UnknownTopicOrPartition.Code}
 		}
 		queued := h.Shares != nil && h.Shares.Queued(name)
-		entries := snapshot.ShowTopicDefaults(snapshot.DescribeTopicIn(image, name, queued, wanted), t.ReplicationFactor())
+		entries := snapshot.ShowTopicDefaults(snapshot.DescribeTopicIn(image, name, queued, wanted), image.DefaultMinimum(t))
 		builtIn := report.OfBuiltInRetention.From(func() bool { return snapshot.RetentionIsBuiltIn(own) })
 		return append(entries, describeReports(builtIn(wanted))...), nil
 	case metadata.BrokerResource:
@@ -129,7 +129,7 @@ func (h *Handlers) describeResource(c *pipeline.Context, in *kmsg.DescribeConfig
 		}
 		stray := report.OfStrayReader.From(func() *report.StrayReader { return h.strayReader(c) })
 		reports := slices.Concat(describeReports(h.Reports.Describe(wanted)), describeReports(stray(wanted)))
-		return append(snapshot.ShowBrokerDefaults(snapshot.DescribeBroker(wanted), image.DefaultReplicas()), reports...), nil
+		return append(snapshot.ShowBrokerDefaults(snapshot.DescribeBroker(wanted), image.UsableBrokers(), image.DefaultReplicas()), reports...), nil
 	case metadata.BrokerLoggerResource:
 		if name == "" {
 			return nil, invalidRequest("Broker id must not be empty")

@@ -258,12 +258,8 @@ func (b *Broker) fill(v values) {
 	b.AddPartitionsToTxnRetryBackoffMaxMs = v.int64("add.partitions.to.txn.retry.backoff.max.ms")
 	b.TransactionStateLogLoadBufferSize = v.int("transaction.state.log.load.buffer.size")
 	b.TransactionStateLogNumPartitions = v.int32("transaction.state.log.num.partitions")
-	b.TransactionStateLogReplicationFactor = v.int16("transaction.state.log.replication.factor")
-	b.TransactionStateLogMinISR = v.int("transaction.state.log.min.isr")
 	b.TransactionStateLogSegmentBytes = v.int("transaction.state.log.segment.bytes")
 	b.ShareCoordinatorStateTopicNumPartitions = v.int32("share.coordinator.state.topic.num.partitions")
-	b.ShareCoordinatorStateTopicReplicationFactor = v.int16("share.coordinator.state.topic.replication.factor")
-	b.ShareCoordinatorStateTopicMinISR = v.int("share.coordinator.state.topic.min.isr")
 	b.ShareCoordinatorStateTopicSegmentBytes = v.int("share.coordinator.state.topic.segment.bytes")
 
 	b.ControllerQuorumBootstrapServers = v.list("controller.quorum.bootstrap.servers")

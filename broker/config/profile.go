@@ -13,11 +13,7 @@ var devProfile = []struct{ key, value, why string }{
 	{"process.roles", "broker,controller", "the node is its own controller"},
 	{"listeners", "PLAINTEXT://localhost:9092", "local clients only, over IPv4 and IPv6; no controller port"},
 
-	{"offsets.topic.replication.factor", "1", "a minimum: see below"},
-	{"transaction.state.log.replication.factor", "1", "likewise"},
-	{"transaction.state.log.min.isr", "1", "likewise"},
-	{"share.coordinator.state.topic.replication.factor", "1", "likewise"},
-	{"share.coordinator.state.topic.min.isr", "1", "likewise"},
+	{"offsets.topic.replication.factor", "1", "a new cluster waits for no more brokers than it has controllers; the topic still follows the cluster"},
 
 	{"group.initial.rebalance.delay.ms", "0", "the first consumer of a group starts without waiting for others"},
 	{"group.consumer.heartbeat.interval.ms", "500", "a join settles within two heartbeats"},
@@ -40,7 +36,7 @@ var devProfile = []struct{ key, value, why string }{
 }
 
 // DevProfile returns the defaults used without a properties file: one node with both roles,
-// single-replica internal topics and no rebalance delay.
+// and no rebalance delay.
 func DevProfile() map[string]string {
 	settings := make(map[string]string, len(devProfile))
 	for _, s := range devProfile {
@@ -73,10 +69,8 @@ A profile is a set of defaults. This page is generated from `+"`broker/config`"+
 Flags and `+"`KAFKA_*`"+` variables override single settings and leave the others alone. Without a file, the data
 directory defaults to the one that `+"`sluice serve --help`"+` names, and the node is node 1 with both roles.
 
-Kafka's defaults need three brokers for groups and transactions. With a file they listen on all interfaces; without one, only on
-localhost, until you set the listeners or their advertised addresses.
-[examples/sluice.service](../../examples/sluice.service) has the settings for a single node. A node that runs the
-dev profile with controllers in other processes logs a warning at start.
+With a file, Kafka's defaults listen on all interfaces; without one, only on localhost, until you set the listeners or their
+advertised addresses. A node that runs the dev profile with controllers in other processes logs a warning at start.
 
 ## Settings of the dev profile
 
@@ -95,18 +89,10 @@ Consumers in classic groups choose their own session timeout, 45 s in most clien
 a killed consumer [waits only 5 s](../guides/groups.md#restarting-a-classic-consumer). After a restart without data,
 the members of every type of group [join again](../guides/groups.md#restarting-the-broker-without-its-data).
 
-## Internal topics in the dev profile
-
-Unless their replication factor is set, internal topics get one replica per registered broker, up to three.
-With three replicas the transaction log requires two in the ISR. For the first 15 s after it is ready, a node with
-both roles waits for as many brokers as there are static voters before it creates them.
-
-In every profile, they then [grow with the cluster](../operate/durability.md#default-replicas).
-
 ## Differences from Kafka in every profile
 
 - Without `+"`advertised.listeners`"+`, a listener on all interfaces advertises to each client an address that it can reach: [Addresses](../start/usage.md#addresses).
-- Unless they are set, a new topic gets up to three replicas, and three need two in sync: [Default replicas](../operate/durability.md#default-replicas).
+- Unless they are set, new and internal topics get up to three replicas, and three need two in sync: [Default replicas](../operate/durability.md#default-replicas).
 - Topic creation, explicit or automatic, responds only once the partitions are writable.
 `)
 	return out.Flush()

@@ -4,6 +4,7 @@ package config
 // kafkaversion undone. A config that came later keeps its row, so that all code can read it.
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -185,29 +186,24 @@ func lenientNames() (names []string) {
 	return names
 }
 
-// shownClusterDefaults leaves out the default that eligible leader replicas store, in a release whose new
-// clusters lack them. Tools would take it for drift. A value that differs from the static one stays,
-// because it changes the broker's behaviour. A 1 that somebody has set gets its usual spelling.
+// shownClusterDefaults leaves out the default that eligible leader replicas store, if it would outrank a
+// static value that somebody has written. It does so too in a release whose new clusters lack them, where
+// tools would take it for drift. A 1 that somebody has set gets its usual spelling.
 func (l layers) shownClusterDefaults(stored map[string]string) map[string]string {
 	static, set := l.static[minISRKey]
-	if !set {
-		static = brokerTable.byName[minISRKey].Default
-	}
-	if stored[minISRKey] == isr.StoredChoice {
-		stored = maps.Clone(stored)
-		stored[minISRKey] = "1"
+	static = cmp.Or(strings.TrimSpace(static), isr.StoredDefault)
+	value, shown := stored[minISRKey], maps.Clone(stored)
+	outranked := value == isr.StoredDefault && static != value
+	if value == isr.StoredChoice {
+		value, shown[minISRKey] = "1", "1"
 		if !set {
-			return stored
+			return shown
 		}
 	}
-	if l.release.version == 0 || stored[minISRKey] != strings.TrimSpace(static) {
-		return stored
+	if outranked || value == static && l.release.version != 0 &&
+		kafkaversion.BrokerOf(l.release.version).Features["eligible.leader.replicas.version"].Level == 0 {
+		delete(shown, minISRKey)
 	}
-	if kafkaversion.BrokerOf(l.release.version).Features["eligible.leader.replicas.version"].Level > 0 {
-		return stored
-	}
-	shown := maps.Clone(stored)
-	delete(shown, minISRKey)
 	return shown
 }
 

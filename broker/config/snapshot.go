@@ -127,24 +127,20 @@ type Broker struct {
 	OffsetsTopicSegmentBytes        int
 
 	// Transactions.
-	TransactionTimeoutCheckMs            int32
-	TransactionMaxTimeoutMs              int32
-	TransactionalIDExpirationMs          int64
-	TransactionalIDExpirationIntervalMs  int64 // transaction.remove.expired.transaction.cleanup.interval.ms
-	TransactionPartitionVerification     bool
-	AddPartitionsToTxnRetryBackoffMs     int64
-	AddPartitionsToTxnRetryBackoffMaxMs  int64
-	TransactionStateLogLoadBufferSize    int // bytes
-	TransactionStateLogNumPartitions     int32
-	TransactionStateLogReplicationFactor int16
-	TransactionStateLogMinISR            int
-	TransactionStateLogSegmentBytes      int
+	TransactionTimeoutCheckMs           int32
+	TransactionMaxTimeoutMs             int32
+	TransactionalIDExpirationMs         int64
+	TransactionalIDExpirationIntervalMs int64 // transaction.remove.expired.transaction.cleanup.interval.ms
+	TransactionPartitionVerification    bool
+	AddPartitionsToTxnRetryBackoffMs    int64
+	AddPartitionsToTxnRetryBackoffMaxMs int64
+	TransactionStateLogLoadBufferSize   int // bytes
+	TransactionStateLogNumPartitions    int32
+	TransactionStateLogSegmentBytes     int
 
 	// Share state.
-	ShareCoordinatorStateTopicNumPartitions     int32
-	ShareCoordinatorStateTopicReplicationFactor int16
-	ShareCoordinatorStateTopicMinISR            int
-	ShareCoordinatorStateTopicSegmentBytes      int
+	ShareCoordinatorStateTopicNumPartitions int32
+	ShareCoordinatorStateTopicSegmentBytes  int
 
 	// Metadata quorum.
 	ControllerQuorumVoters                                                                                  []Voter

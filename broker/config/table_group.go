@@ -38,7 +38,7 @@ var groupRows = []Row{
 	{Name: "offsets.topic.num.partitions", Type: Int, Default: "50", Valid: AtLeast(1),
 		Doc: "The number of partitions of the offsets topic; fixed once it exists."},
 	{Name: "offsets.topic.replication.factor", Type: Short, Default: "3", Valid: AtLeast(1),
-		Doc: "The replication factor of the offsets topic. It is not created while there are fewer brokers."},
+		Doc: "The replication factor of the offsets topic. If unset, the number of brokers, up to 3."},
 	{Name: "offsets.topic.segment.bytes", Type: Int, Default: "104857600", Valid: AtLeast(1),
 		Doc: "The segment size in bytes of the offsets topic; kept small so that loading is quick."},
 	{Name: "offsets.topic.compression.codec", Type: Int, Default: "0",

@@ -47,7 +47,6 @@ func (n *Node) apply(d *metadata.Delta) {
 		n.metrics.ForgetTopic(t.Name)
 	}
 	n.waiting.Changed(delayed.Metadata)
-	n.replication.Run(d.Next, n.static, n.log)
 	n.services.Apply(d.Next)
 }
 

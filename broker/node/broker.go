@@ -63,7 +63,6 @@ type role struct {
 	inspected      *inspect.Node
 	producerIDs    *txnflow.ProducerIDs
 	deleted        autocreate.DeletedTopics
-	replication    autocreate.ReplicationCheck
 	waiting        *delayed.Purgatory
 	producerChecks *afterloss.Transactions
 	offsetChecks   *afterloss.Offsets

@@ -90,14 +90,9 @@ func (n *Node) announce(took time.Duration) {
 
 // warnAboutProfile logs a profile that does not suit the size of the cluster.
 func (n *Node) warnAboutProfile() {
-	switch c := n.static; {
-	case n.options.Dev && n.options.ClusterSize == 0 && c.HasOtherControllers():
+	if n.options.Dev && n.options.ClusterSize == 0 && n.static.HasOtherControllers() {
 		n.log.Warn("a multi-process cluster is running the dev profile, which allows POST /reset and shortens timeouts; " +
 			"select Kafka's defaults with --profile kafka or SLUICE_PROFILE=kafka")
-	case c.ControllerListenerName() == "" && max(c.OffsetsTopicReplicationFactor, c.TransactionStateLogReplicationFactor) > 1:
-		n.log.Warn("a single node cannot create replicated internal topics; for groups and transactions, set " +
-			"offsets.topic.replication.factor, transaction.state.log.replication.factor and transaction.state.log.min.isr to 1; " +
-			"for share groups, also share.coordinator.state.topic.replication.factor and share.coordinator.state.topic.min.isr")
 	}
 }
 

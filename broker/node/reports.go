@@ -39,7 +39,7 @@ func (n *Node) reportTable() report.Table {
 			report.OfBuiltInRetention.From(func() bool { return n.settings.Broker().RetentionIsBuiltIn(nil) }),
 			report.OfGrowingTopics.From(func() []string { return autocreate.GrowingTopics(n.settings.Broker()) }),
 			report.OfStrays.From(n.reportStrays),
-			report.OfUnderMinISR.From(func() report.Partitions { return n.inspected.UnderMinISR() }),
+			report.OfUnderMinISR.From(func() report.UnderMinISR { return n.inspected.UnderMinISR() }),
 		)
 		if fetching := n.options.Test.Fetching; fetching != nil {
 			state = append(state,

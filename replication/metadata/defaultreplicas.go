@@ -45,33 +45,37 @@ func (i *Image) DefaultReplicas() int {
 }
 
 func (s *state) defaultReplicas(awaited int) int {
-	usable, limit := awaited, isr.SafeReplicas
+	factor, _ := isr.Defaults(s.UsableBrokers() + awaited)
 	for b := range btree.Values(s.brokers) {
-		if b.HasUncordonedDirectory() {
-			usable++
-		}
 		// Operators often set the factor only on the brokers. A lower one must not be exceeded.
 		if set, found := b.Features[FeatureDefaultReplicas]; found {
-			limit = min(limit, int(set.Max))
+			factor = min(factor, int(set.Max))
 		}
 	}
-	return max(min(usable, limit), 1)
+	return factor
+}
+
+// UsableBrokers counts the brokers that can get replicas. One that is down counts until it is
+// unregistered, so that an outage leaves no topic with fewer replicas.
+func (s *state) UsableBrokers() (count int) {
+	for b := range btree.Values(s.brokers) {
+		if b.HasUncordonedDirectory() {
+			count++
+		}
+	}
+	return count
 }
 
 // awaitedBrokers returns the voters that are probably brokers, and have not yet registered as such.
 func (m *Machine) awaitedBrokers() (awaited []usableBroker) {
-	isBroker := func(id BrokerID) bool {
-		_, found := m.next.broker(id)
-		return found
-	}
 	voters := m.voters()
 	// Without the registrations of controllers, a wrong guess would never be corrected.
-	if m.next.metadataVersion() < LevelControllerRegistration || !slices.ContainsFunc(voters, isBroker) {
+	if m.next.metadataVersion() < LevelControllerRegistration || !slices.ContainsFunc(voters, m.next.isRegistered) {
 		return nil
 	}
 	for _, id := range voters {
 		c, known := btree.Get(m.next.controllers, id)
-		if !isBroker(id) && (!known || c.isCombined()) {
+		if !m.next.isRegistered(id) && (!known || c.isCombined()) {
 			awaited = append(awaited, usableBroker{id: id, fenced: true})
 		}
 	}
@@ -93,8 +97,7 @@ func (m *Machine) withAwaited(factor int) []usableBroker {
 // controller gives up the replicas that it got while it was awaited, which would stay offline for ever.
 func (m *Machine) registerController(r *logrecord.RegisterControllerRecord) (records []logrecord.ClusterRecord) {
 	id := BrokerID(r.ControllerID)
-	_, isBroker := m.next.broker(id)
-	if _, combined := featureRanges(r.Features)[FeatureCombined]; combined || isBroker {
+	if _, combined := featureRanges(r.Features)[FeatureCombined]; combined || m.next.isRegistered(id) {
 		return append(records, r)
 	}
 	for t := range btree.Values(m.next.topics) {

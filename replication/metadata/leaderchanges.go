@@ -10,6 +10,8 @@ type leaderChange struct {
 	remove  BrokerID // leaves all ISRs
 	add     BrokerID // treated as active before its registration is updated
 	unclean BrokerID // leaves all ISRs, and may have lost records
+	// unregistered is the broker of remove, if it leaves the cluster.
+	unregistered *Broker
 }
 
 // leaderChanges returns the partition changes for an event, ordered by topic name and partition.
@@ -34,6 +36,12 @@ func (m *Machine) leaderChangesOf(c leaderChange, concerns func(t *Topic, index 
 			}
 			b.uncleanlyShutDown = c.unclean
 			b.isr = without(t.Partitions[i].ISR, c.remove, c.unclean)
+			if former := c.unregistered; former != nil {
+				b.gone = append(b.gone, former.ID)
+				if b.directories[former.ID] == DirectoryUnassigned && len(former.Directories) > 0 {
+					b.directories[former.ID] = former.Directories[0] // or it would pass for a voter that has yet to start
+				}
+			}
 			if r := b.build(); r != nil {
 				records = append(records, r)
 			}

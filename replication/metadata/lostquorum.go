@@ -41,7 +41,7 @@ func FollowCopies(copies func(t *Topic, index int32) Copies, atRisk func(t *Topi
 				// A log is as good as an in-sync one only if it was compared with one.
 				vouched := slices.ContainsFunc(slices.Concat(p.ISR, p.ELR), func(id BrokerID) bool { return slices.Contains(found.Seen, id) })
 				// Each acknowledged record reached that many replicas, whatever the ISR was.
-				minISR := min(isr.Minimum(m.configuredMinimum(t.Name, p.Replicas), p.Replicas, p.Adding, p.Removing), len(p.targetReplicas()))
+				minISR := min(isr.Minimum(m.configuredMinimum(t.Name, p.Replicas), p.Replicas, p.Adding, p.Removing, m.next.Unregistered(&p)), len(p.targetReplicas()))
 				if !vouched || len(p.Replicas)-len(found.Seen) >= minISR {
 					atRisk(t, int32(i))
 				}

@@ -4,7 +4,8 @@ package metadata
 //
 // The eligible leader replicas are sound only if the leader needs at least as many replicas in sync as
 // the controller assumes. So the controller applies the safe default of package isr only to a partition
-// whose brokers have all registered that they apply it.
+// whose brokers have all registered that they apply it. And a leader counts unregistered brokers as
+// long as the controller keeps a replica eligible.
 
 import (
 	"slices"
@@ -21,18 +22,52 @@ import (
 // sourceDefault is TopicConfig.Source for a value that nobody has set.
 const sourceDefault = 5
 
-func (m *Machine) minInSyncReplicas(topic string) int32 {
-	if value, set := m.topicConfig(topic, configMinInSyncReplicas); set {
-		if n, err := strconv.ParseInt(value, 10, 32); err == nil {
-			return int32(n)
+// Unregistered returns a partition's replicas on former brokers. One without a directory belongs to a
+// voter that has yet to start.
+func (s *state) Unregistered(p *Partition) (former []BrokerID) {
+	for i, id := range p.Replicas {
+		if !s.isRegistered(id) && p.Directories[i] != DirectoryUnassigned {
+			former = append(former, id)
 		}
 	}
-	return m.settings.MinInSyncReplicas
+	return former
+}
+
+func (s *state) isRegistered(id BrokerID) bool {
+	_, found := s.broker(id)
+	return found
+}
+
+// Gone returns the replicas that a leader does not count for an unset minimum.
+func (i *Image) Gone(p *Partition) []BrokerID {
+	// A controller of Kafka or of release 0.10 counts every replica. It would elect an eligible one,
+	// which lacks what the leader has committed alone. An unregistered one is not eligible when it returns.
+	if slices.ContainsFunc(p.ELR, i.isRegistered) {
+		return nil
+	}
+	return i.Unregistered(p)
+}
+
+// Minimum returns how many replicas a leader needs in sync. configured may be isr.Unset.
+func (i *Image) Minimum(p *Partition, configured int) int {
+	return isr.Minimum(configured, p.Replicas, p.Adding, p.Removing, i.Gone(p))
+}
+
+// DefaultMinimum returns the highest unset minimum among a topic's partitions.
+func (i *Image) DefaultMinimum(t *Topic) (highest int) {
+	for index := range t.Partitions {
+		highest = max(highest, i.Minimum(&t.Partitions[index], isr.Unset))
+	}
+	return highest
 }
 
 // configuredMinimum returns a partition's min.insync.replicas, or isr.Unset.
 func (m *Machine) configuredMinimum(topic string, replicas []BrokerID) int {
-	configured := int(m.minInSyncReplicas(topic))
+	value, _ := m.topicConfig(topic, configMinInSyncReplicas)
+	configured, err := strconv.Atoi(value)
+	if err != nil {
+		configured = int(m.settings.MinInSyncReplicas)
+	}
 	if configured != 1 {
 		return configured
 	}
@@ -57,14 +92,16 @@ func (m *Machine) configuredMinimum(topic string, replicas []BrokerID) int {
 func (m *Machine) showDefaultMinimum(configs []TopicConfig, topic string, own map[string]string, replicas []BrokerID) {
 	_, overridden := own[configMinInSyncReplicas]
 	i := slices.IndexFunc(configs, func(c TopicConfig) bool { return c.Name == configMinInSyncReplicas })
-	if i >= 0 && !overridden && len(replicas) >= isr.SafeReplicas && m.configuredMinimum(topic, replicas) == isr.Unset {
-		configs[i].Value, configs[i].Source = new(strconv.Itoa(isr.SafeMinimum)), sourceDefault
+	_, minimum := isr.Defaults(len(replicas))
+	if i >= 0 && !overridden && minimum > 1 && !m.settings.MinInSyncReplicasSet && m.configuredMinimum(topic, replicas) == isr.Unset {
+		configs[i].Value, configs[i].Source = new(strconv.Itoa(minimum)), sourceDefault
 	}
 }
 
 // initialMinimum returns the cluster-wide value that the eligible leader replicas need (KIP-966).
 func (m *Machine) initialMinimum() string {
-	if m.settings.MinInSyncReplicas == 1 && m.settings.MinInSyncReplicasSet {
+	// A broker applies its own 1, and a stored choice would outrank a later change of its file.
+	if m.settings.MinInSyncReplicas == 1 && m.settings.MinInSyncReplicasSet && !m.settings.Combined {
 		return isr.StoredChoice
 	}
 	return strconv.Itoa(int(m.settings.MinInSyncReplicas))
@@ -82,9 +119,10 @@ func (m *Machine) storedMinimum(r ConfigResource, e configEdit) (configEdit, *Er
 			return e, reject(kerr.InvalidConfig, "Cluster-level min.insync.replicas cannot be removed while ELR is enabled.")
 		}
 		e.value = new(isr.StoredDefault)
-	// The brokers raise the 1 with which they have created an internal topic, once it has more replicas.
-	case (ofCluster || r.Type == TopicResource && owntopic.Is(r.Name)) && e.value != nil && strings.TrimSpace(*e.value) == isr.StoredDefault:
-		e.value = new(isr.StoredChoice)
+	case e.value == nil:
+	case ofCluster && strings.TrimSpace(*e.value) == isr.StoredDefault,
+		r.Type == TopicResource && owntopic.Is(r.Name) && isr.IsStoredDefault(strings.TrimSpace(*e.value)):
+		e.value = new(isr.ChoicePrefix + strings.TrimSpace(*e.value))
 	}
 	return e, nil
 }

@@ -19,7 +19,7 @@ func TestTopicConfigs_IgnoreWhiteSpace(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if got := m.minInSyncReplicas("t"); got != 2 {
+	if got := m.configuredMinimum("t", nil); got != 2 {
 		t.Errorf("min.insync.replicas is %d", got)
 	}
 	if !m.uncleanElection("t") {

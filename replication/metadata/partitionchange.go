@@ -39,7 +39,8 @@ type partitionChange struct {
 	// mayLead reports whether a broker is alive and has the directory of its replica online.
 	mayLead         func(BrokerID) bool
 	defaultDir      func(BrokerID) uuid.UUID
-	minISR          int // min.insync.replicas, which may exceed the replica count, or isr.Unset
+	minISR          int        // min.insync.replicas, which may exceed the replica count, or isr.Unset
+	gone            []BrokerID // the replicas on unregistered brokers
 	elrEnabled      bool
 	hasDirectoryIDs bool // older levels of metadata.version lack them
 	election        election
@@ -61,6 +62,7 @@ func (m *Machine) newPartitionChange(t *Topic, index int32, mayLead func(Partiti
 		mayLead:         func(id BrokerID) bool { return mayLead(p, id) },
 		defaultDir:      m.next.defaultDirectory,
 		minISR:          m.configuredMinimum(t.Name, p.Replicas),
+		gone:            m.next.Unregistered(&p),
 		elrEnabled:      m.next.elrEnabled(),
 		hasDirectoryIDs: m.next.metadataVersion() >= levelDirectories,
 		isr:             p.ISR, replicas: p.Replicas, adding: p.Adding, removing: p.Removing,
@@ -160,7 +162,7 @@ func (b *partitionChange) chooseELR() {
 	}
 	// The leader caps the minimum in the same way. With a lower one here, the partition would forget
 	// replicas that have every committed record.
-	if len(b.isr) >= isr.Minimum(b.minISR, b.replicas, b.adding, b.removing) {
+	if len(b.isr) >= isr.Minimum(b.minISR, b.replicas, b.adding, b.removing, b.gone) {
 		b.elr = nil // the leader commits again, without these replicas
 		return
 	}
@@ -211,7 +213,7 @@ func (b *partitionChange) elect(r *logrecord.PartitionChangeRecord) (unclean boo
 	}
 	if slices.Contains(b.elr, leader) {
 		b.isr, b.elr = []BrokerID{leader}, without(b.elr, leader)
-		if isr.Minimum(b.minISR, b.replicas, b.adding, b.removing) == 1 {
+		if isr.Minimum(b.minISR, b.replicas, b.adding, b.removing, b.gone) == 1 {
 			b.elr = nil // the minimum has fallen since they left, and this leader commits without them
 		}
 	}

@@ -114,16 +114,6 @@ func (p *Partition) reassigning() bool { return len(p.Adding) > 0 || len(p.Remov
 // targetReplicas returns the replicas after any ongoing reassignment completes.
 func (p *Partition) targetReplicas() []BrokerID { return without(p.Replicas, p.Removing...) }
 
-// ReplicationFactor returns the highest of the topic's partitions. During a reassignment, the smaller of
-// the old and the new assignment counts, as it does in isr.Minimum.
-func (t *Topic) ReplicationFactor() (factor int) {
-	for i := range t.Partitions {
-		p := &t.Partitions[i]
-		factor = max(factor, len(p.Replicas)-max(len(p.Adding), len(p.Removing)))
-	}
-	return factor
-}
-
 // ListPartitionReassignments lists ongoing reassignments. The response is a
 // *kmsg.ListPartitionReassignmentsResponse.
 func ListPartitionReassignments(req *kmsg.ListPartitionReassignmentsRequest) Op {

@@ -205,8 +205,8 @@ func UnregisterBroker(req *kmsg.UnregisterBrokerRequest) Op {
 			resp.ErrorCode, resp.ErrorMessage = rejected.Code, rejected.message()
 			return Result{Response: resp}, nil
 		}
-		records := m.leaderChanges(leaderChange{remove: id, add: NoBroker, unclean: NoBroker}, func(p Partition) bool {
-			return slices.Contains(p.ISR, id) || slices.Contains(p.ELR, id)
+		records := m.leaderChanges(leaderChange{remove: id, add: NoBroker, unclean: NoBroker, unregistered: b}, func(p Partition) bool {
+			return slices.Contains(p.Replicas, id)
 		})
 		resp.ErrorMessage = new(string) // Kafka sends "", not null
 		records = append(records, m.stopAwaiting(id)...)

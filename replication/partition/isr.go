@@ -128,6 +128,9 @@ func (s *State) Decided(p *Proposal, v Verdict, isr []BrokerID, leaderEpoch reco
 	if outOfStep || !slices.Contains(isr, s.local) {
 		return false
 	}
+	if epoch > s.registration.Epoch {
+		s.registration.Gone = nil // the controller may have kept a removed replica eligible, which the response omits
+	}
 	s.registration.ISR, s.registration.Epoch, s.proposal = isr, epoch, nil
 	return true
 }

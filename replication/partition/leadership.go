@@ -12,6 +12,8 @@ type Registration struct {
 	Leader                          BrokerID // NoBroker when none
 	LeaderEpoch                     record.LeaderEpoch
 	Epoch                           Epoch
+	// Gone has the replicas that do not count for an unset minimum. Only the metadata of Epoch can tell.
+	Gone []BrokerID
 }
 
 // State is one broker's view of a partition of which it holds a replica. It is not safe for concurrent use.
@@ -94,6 +96,13 @@ func (s *State) Register(r Registration, logEndOffset, nowMs int64) Change {
 	}
 }
 
+// SetGone replaces Registration.Gone, unless epoch is another than the registration's.
+func (s *State) SetGone(gone []BrokerID, epoch Epoch) {
+	if epoch == s.registration.Epoch {
+		s.registration.Gone = gone
+	}
+}
+
 // Leads reports whether this broker leads the partition.
 func (s *State) Leads() bool { return s.registration.Leader == s.local }
 
@@ -143,7 +152,7 @@ func (s *State) CheckCommitted(appendedIn record.LeaderEpoch, minimum int) error
 
 // effectiveMinimum returns what the topic's min.insync.replicas, or isr.Unset, means for this partition.
 func (s *State) effectiveMinimum(minimum int) int {
-	return isr.Minimum(minimum, s.registration.Replicas, s.registration.Adding, s.registration.Removing)
+	return isr.Minimum(minimum, s.registration.Replicas, s.registration.Adding, s.registration.Removing, s.registration.Gone)
 }
 
 // CheckEpoch compares a request's leader epoch with the current one. record.NoLeaderEpoch matches

@@ -36,6 +36,7 @@ func (s *Set) Apply(d *metadata.Delta) {
 	s.started = true
 	s.publishPlan(plan)
 	s.assigner.checkPlan(plan)
+	s.recountBrokers(d)
 	s.configure(d)
 	s.setServing(true)
 }
@@ -155,6 +156,7 @@ func (r *Replica) register(p *metadata.Partition, nowMs int64) {
 	}
 	state, end := r.writer.state, r.log().LogEndOffset()
 	registration, suspect := registrationOf(p), r.suspect.Load()
+	registration.Gone = brokerIDs(r.set.image.Load().Gone(p))
 	if suspect != nil && registration.Leader == r.set.nodeID() {
 		registration.Leader = partition.NoBroker // withheld until review decides
 	}
@@ -180,6 +182,28 @@ func (r *Replica) register(p *metadata.Partition, nowMs int64) {
 	r.writer.Unlock()
 	r.review(nowMs)
 	r.changed()
+}
+
+// recountBrokers corrects the unset minimums when a broker joins or leaves, which need change no partition.
+func (s *Set) recountBrokers(d *metadata.Delta) {
+	if d.Prev == nil || !slices.ContainsFunc(d.BrokersChanged, func(id metadata.BrokerID) bool {
+		_, was := d.Prev.Broker(id)
+		_, is := d.Next.Broker(id)
+		return was != is
+	}) {
+		return
+	}
+	for t := range d.Next.Topics() {
+		for i := range t.Partitions {
+			if r, err := s.Get(t.Name, int32(i)); err == nil {
+				r.writer.Lock()
+				r.writer.state.SetGone(brokerIDs(d.Next.Gone(&t.Partitions[i])), partition.Epoch(t.Partitions[i].PartitionEpoch))
+				r.advanceLocked(r.config.Load(), s.options.NowMs())
+				r.writer.Unlock()
+				r.changed()
+			}
+		}
+	}
 }
 
 func registrationOf(p *metadata.Partition) partition.Registration {

@@ -6,7 +6,6 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/replication/internal/withhold"
-	"sluice/replication/isr"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
 )
@@ -124,7 +123,7 @@ func (r *Replica) viewLocked(s *suspect, nowMs int64) withhold.View {
 		Doubt: s.loss.Load().Doubt, Log: r.Position(), CommittedEnd: r.committedEnd(),
 		WaitedMs: nowMs - s.electedMs, TimeoutMs: r.set.lagTimeMaxMs.Load(),
 		Vouched:   s.vouched.Load() && !s.partition.Recovering,
-		MinInSync: isr.Minimum(r.config.Load().MinInSyncReplicas, s.partition.Replicas, s.partition.Adding, s.partition.Removing),
+		MinInSync: r.set.image.Load().Minimum(s.partition, r.config.Load().MinInSyncReplicas),
 	}
 	if r.config.Load().UncleanElection {
 		v.MinInSync = 1 // or an eligible replica would wait, where one that is out of sync leads

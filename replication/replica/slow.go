@@ -3,7 +3,6 @@ package replica
 import (
 	"slices"
 
-	"sluice/replication/isr"
 	"sluice/replication/partition"
 )
 
@@ -38,7 +37,7 @@ func (r *Replica) yieldsSlowDisk() bool {
 	if slices.Contains(p.ISR, r.set.options.NodeID) {
 		others--
 	}
-	return others >= isr.Minimum(r.config.Load().MinInSyncReplicas, p.Replicas, p.Adding, p.Removing)
+	return others >= r.set.image.Load().Minimum(p, r.config.Load().MinInSyncReplicas)
 }
 
 // pausedForSlowDisk returns an error if a follower must not fetch.

@@ -17,7 +17,6 @@ import (
 	"sluice/addon/bucket/restore/logplan"
 	"sluice/addon/bucket/restore/plan"
 	"sluice/addon/bucket/tier"
-	"sluice/broker/api/autocreate"
 	"sluice/protocol/ext/owntopic"
 	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
@@ -111,7 +110,7 @@ func (s *Service) unregisteredBrokers() int {
 	if !tier.Generation(s.Image()).IsZero() {
 		return 0
 	}
-	return int(autocreate.Template(catalog.Topic, s.Config()).ReplicationFactor) - len(slices.Collect(s.Image().Brokers()))
+	return s.Config().ChosenFor(catalog.Topic).Factor - len(slices.Collect(s.Image().Brokers()))
 }
 
 // awaitBrokers gives the brokers that are starting a moment, so that no topic gets fewer replicas for that.
@@ -119,7 +118,8 @@ func (s *Service) awaitBrokers(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, brokerGrace)
 	defer cancel()
 	_ = retryStep(ctx, func(context.Context) error { // the plan names those that are still missing
-		if s.unregisteredBrokers() > 0 || slices.ContainsFunc(slices.Collect(s.Image().Brokers()), func(b *metadata.Broker) bool { return b.Fenced }) {
+		expected := tier.Generation(s.Image()).IsZero() && s.Image().UsableBrokers() < s.Config().ExpectedBrokers()
+		if expected || s.unregisteredBrokers() > 0 || slices.ContainsFunc(slices.Collect(s.Image().Brokers()), func(b *metadata.Broker) bool { return b.Fenced }) {
 			return errPending
 		}
 		return nil

@@ -102,7 +102,7 @@ func checkNodes(c Cluster, f *findings) {
 	}
 	for _, id := range c.Fenced {
 		f.add(Warning, "broker-fenced", fmt.Sprintf("broker %d is stopped, cannot reach the controller, or has a stalled disk", id),
-			"start it and check its log, or unregister it if it is gone for good")
+			fmt.Sprintf("start it and check its log, or run `sluice cluster unregister %d` if it is gone for good", id))
 	}
 }
 
@@ -127,7 +127,7 @@ func checkDirectories(c Cluster, f *findings) {
 
 // checkPartitions finds partitions that cannot be used, or that have lost a replica.
 func checkPartitions(c Cluster, f *findings) {
-	var leaderless, behind []string
+	var leaderless, behind, topics []string
 	down := func(id int32) bool { return !c.isLive(id) }
 	change := "the brokers that should have their replicas are running, so they have lost files: " + runRecover
 	for _, t := range c.Topics {
@@ -138,16 +138,16 @@ func checkPartitions(c Cluster, f *findings) {
 					change = "start the brokers that have their replicas; if those are lost, " + runRecover
 				}
 				leaderless = append(leaderless, fmt.Sprintf("%s-%d", client.Text(t.Topic), p.Partition))
+				topics = append(topics, client.Text(t.Topic))
 			case isr.UnderReplicated(p.Replicas, c.Moves[client.Text(t.Topic)][p.Partition].AddingReplicas, p.ISR):
 				behind = append(behind, fmt.Sprintf("%s-%d", client.Text(t.Topic), p.Partition))
 			}
 		}
 	}
 	if len(leaderless) > 0 {
-		f.add(Error, "no-leader", counted(len(leaderless), "has", "have")+" no leader and can be neither written nor read: "+some(leaderless), change)
+		f.add(Error, "no-leader", counted(len(leaderless), "has", "have")+" no leader and can be neither written nor read: "+some(leaderless)+stopped(topics), change)
 	}
 	if len(behind) > 0 {
-		f.add(Warning, "out-of-sync", counted(len(behind), "is", "are")+" under-replicated: "+some(behind),
-			"start the missing brokers, or find out why they lag")
+		f.add(Warning, "out-of-sync", counted(len(behind), "is", "are")+" under-replicated: "+some(behind), c.restoreReplicas())
 	}
 }

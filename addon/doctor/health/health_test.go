@@ -47,7 +47,7 @@ func TestCheck(t *testing.T) {
 		"[store-lost-objects backup-failing]":   {HasController: true, Brokers: []Broker{{Configs: map[string]string{tieredLost: "x", backupError: "x"}}, {}}},
 		"[upload-stalled]":                      {HasController: true, Brokers: []Broker{{Configs: map[string]string{tieredStalledMs: "599999"}}, {Configs: map[string]string{tieredStalledMs: "600000"}}}},
 		"[queue-failing queue-failing]":         {HasController: true, Brokers: []Broker{{Configs: map[string]string{queueFailures: `{"scan":1,"save":2}`}}, {}}},
-		"[no-leader out-of-sync drain-unfinished]": {HasController: true, Topics: []kmsg.MetadataResponseTopic{offsets}, Brokers: []Broker{
+		"[no-leader out-of-sync single-replica drain-unfinished]": {HasController: true, Topics: []kmsg.MetadataResponseTopic{offsets}, Brokers: []Broker{
 			{ID: 1, Directories: []Directory{cordoned}}, {ID: 2, Directories: []Directory{cordoned}}, {ID: 3, Directories: []Directory{cordoned, {FreeBytes: -1}}},
 		}},
 		"[service-failing]": {HasController: true, Brokers: []Broker{{Configs: map[string]string{

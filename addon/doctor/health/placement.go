@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"sluice/client"
+	"sluice/protocol/ext/owntopic"
 )
 
 // checkRacks finds partitions that the loss of one rack harms more than it must. Two replicas share
@@ -49,14 +50,15 @@ func checkRacks(c Cluster, f *findings) {
 }
 
 // checkSingleReplicas finds topics that one disk takes with it, in a cluster that could hold copies.
+// In development that matters only for an internal topic, whose loss stops every group.
 func checkSingleReplicas(c Cluster, f *findings) {
-	if len(c.Brokers) < safeVoters || !c.production() {
+	if len(c.Brokers) < safeVoters {
 		return
 	}
 	var single []string
 	for _, t := range c.Topics {
 		for _, p := range t.Partitions {
-			if len(p.Replicas) == 1 {
+			if len(p.Replicas) == 1 && (c.production() || owntopic.Is(client.Text(t.Topic))) {
 				single = append(single, fmt.Sprintf("%s-%d", client.Text(t.Topic), p.Partition))
 			}
 		}

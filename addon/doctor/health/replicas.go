@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/client"
+	"sluice/protocol/ext/owntopic"
 	"sluice/protocol/ext/report"
 )
 
@@ -17,6 +19,7 @@ const (
 	minISRConfig        = "min.insync.replicas"
 	shareReplicasConfig = "share.coordinator.state.topic.replication.factor"
 	startBrokers        = "start the brokers that are down"
+	maxAdvisedTopics    = 50 // in one command; the next run names the others
 )
 
 // replicaCount is the check that the controller can place as many replicas as a config asks for.
@@ -69,7 +72,7 @@ func checkMinISR(c Cluster, f *findings) {
 	change := fmt.Sprintf("set %s=%d, or start more brokers", minISRConfig, live)
 	switch {
 	case len(c.Down()) > 0:
-		change = startBrokers
+		change = c.restoreReplicas()
 	case b.capsMinISR():
 		severity, effect = Warning, "writes with acks=all are acknowledged with fewer copies than that"
 	}
@@ -84,17 +87,60 @@ func (b Broker) capsMinISR() bool {
 
 // checkUnderMinISR asks the leaders, which also know each topic's own min.insync.replicas.
 func checkUnderMinISR(c Cluster, f *findings) {
-	var all report.Partitions
+	var all report.UnderMinISR
 	for _, b := range c.Brokers {
 		led := report.OfUnderMinISR.In(b.Configs)
 		all.Count += led.Count
-		all.First = append(all.First, led.First...)
+		all.First, all.Internal = append(all.First, led.First...), append(all.Internal, led.Internal...)
 	}
 	if all.Count > 0 {
-		f.add(Error, "under-min-isr",
-			counted(all.Count, "has", "have")+" fewer replicas in sync than min.insync.replicas, so writes with acks=all are rejected: "+some(all.First),
-			"start the missing brokers, or run `sluice cluster drain ID` for those that are gone for good; a topic needs more replicas than its min.insync.replicas to stay writable while one is down")
+		change := c.restoreReplicas()
+		if len(c.Fenced) > 0 {
+			change += "; to go on with a single copy, run `sluice config set topic TOPIC min.insync.replicas=1` for each, and delete that config afterwards"
+		}
+		f.add(Error, "under-min-isr", counted(all.Count, "has", "have")+
+			" fewer replicas in sync than min.insync.replicas, so writes with acks=all are rejected: "+some(all.First)+stopped(all.Internal), change)
 	}
+}
+
+// stopped continues a finding with what needs those of the topics that are internal.
+func stopped(topics []string) (text string) {
+	for _, row := range []struct{ topic, users string }{
+		{owntopic.Offsets, "consumer groups and queues"}, {owntopic.Transactions, "transactions"}, {owntopic.ShareState, "queues and share groups"},
+		{owntopic.Schemas, "new schemas"}, {owntopic.Catalog, "uploads to the bucket"}, {owntopic.ServiceState, "the brokers' services"},
+	} {
+		if slices.Contains(topics, row.topic) {
+			text += fmt.Sprintf("; %s stops %s", row.topic, row.users)
+		}
+	}
+	return text
+}
+
+// restoreReplicas returns the next step for partitions that lack replicas in sync.
+func (c Cluster) restoreReplicas() string {
+	var former, tooWide []string
+	for _, id := range c.Down() {
+		former = append(former, itoa(id))
+	}
+	usable := len(slices.DeleteFunc(slices.Clone(c.Brokers), Broker.cordoned))
+	for _, t := range c.Topics {
+		if slices.ContainsFunc(t.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool {
+			return len(p.Replicas) > usable && slices.ContainsFunc(p.Replicas, func(id int32) bool { return !c.isLive(id) })
+		}) {
+			tooWide = append(tooWide, client.Text(t.Topic))
+		}
+	}
+	switch {
+	case former == nil:
+		return "find out why the replicas lag"
+	case len(c.Fenced) > 0:
+		return startBrokers + ", or run `sluice cluster unregister ID` for each that is gone for good"
+	case tooWide != nil: // a drain would refuse
+		slices.Sort(tooWide)
+		return fmt.Sprintf("start or replace the missing brokers (%s), or run `sluice cluster reassign start %s --replicas %d`",
+			some(former), strings.Join(tooWide[:min(len(tooWide), maxAdvisedTopics)], " "), max(usable, 1))
+	}
+	return fmt.Sprintf("start the missing brokers, or run `sluice cluster drain %s`", strings.Join(former, " "))
 }
 
 // firstAbove returns the first broker whose config asks for more replicas than limit, and that

@@ -139,7 +139,7 @@ func (a *adoption) shapeOf(t *foundTopic) backup.Topic {
 		shape.Partitions = int32(len(old.Partitions))
 		shape.Replicas = int16(len(old.Partitions[0].Replicas))
 	} else if owntopic.Is(t.name) {
-		template := autocreate.Template(t.name, a.config)
+		template := autocreate.Template(t.name, a.config, len(a.brokers))
 		shape.Partitions = template.NumPartitions
 		shape.Replicas = min(template.ReplicationFactor, int16(len(a.brokers))) // a small cluster may have capped it
 	}
@@ -198,7 +198,7 @@ func (a *adoption) partitionRecord(t *foundTopic, index int32, shape backup.Topi
 func (a *adoption) configsOf(t *foundTopic) map[string]string {
 	configs := map[string]string{}
 	if owntopic.Is(t.name) {
-		for _, c := range autocreate.Template(t.name, a.config).Configs {
+		for _, c := range autocreate.Template(t.name, a.config, len(a.brokers)).Configs {
 			configs[c.Name] = *c.Value
 		}
 		return configs

@@ -12,11 +12,7 @@ import (
 // Explicit assignments are left alone, and the caller's request is not modified.
 func (c Creator) CapReplicas(request *kmsg.CreateTopicsRequest, clientID string) *kmsg.CreateTopicsRequest {
 	// Fenced brokers count, as they do for placement: an outage must not lower a topic's replicas.
-	brokers := 0
-	for range c.Controller.Image().Brokers() {
-		brokers++
-	}
-	cfg := c.Config()
+	cfg, brokers := c.Config(), len(slices.Collect(c.Controller.Image().Brokers()))
 	capped := *request
 	capped.Topics = slices.Clone(request.Topics)
 	var names []string

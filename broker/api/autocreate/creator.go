@@ -102,13 +102,13 @@ func (c Creator) Create(ctx context.Context, names []string, clientID string) {
 
 // request creates topics with their default settings.
 func (c Creator) request(ctx context.Context, names []string) ([]kmsg.CreateTopicsResponseTopic, error) {
-	cfg := scaled(c.Config(), c.expectedBrokers())
+	cfg, brokers := c.Config(), c.expectedBrokers()
 	var topics []kmsg.CreateTopicsRequestTopic
 	seen := make(map[string]bool, len(names))
 	for _, name := range names {
 		if !seen[name] {
 			seen[name] = true
-			topics = append(topics, newTopic(name, cfg))
+			topics = append(topics, newTopic(name, cfg, brokers))
 		}
 	}
 	return c.send(ctx, topics, false)

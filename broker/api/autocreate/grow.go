@@ -1,15 +1,16 @@
 package autocreate
 
 // Nobody chooses when an internal topic is created, so the first broker of a cluster would keep the only
-// copy of all offsets and schemas. The service in this file adds replicas as brokers join, unless the
-// operator has set the topic's replication factor. It stores nothing, so any broker can go on where
-// another has stopped.
+// copy of all offsets and schemas. The service in this file adds replicas as brokers join, and replaces or
+// removes those of unregistered brokers, unless the operator has set the topic's replication factor. It
+// stores nothing, so any broker can go on where another has stopped.
 
 import (
 	"cmp"
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 
@@ -46,39 +47,33 @@ type Growth struct {
 // HasWork reports whether Step has work. Every broker calls it with each image.
 func (g *Growth) HasWork(image *metadata.Image) bool {
 	cfg := g.Creator.Config()
-	return addedReplicas(image, g.growing(image, cfg)) != nil || raisedMinimums(image, cfg) != nil
+	return g.reassignments(image, cfg) != nil || outdatedMinimums(image, cfg) != nil
 }
 
-// Step starts the reassignments, and raises the minimums of the topics that have completed theirs.
+// Step starts the reassignments, and removes the stored minimums that no longer fit.
 func (g *Growth) Step(ctx context.Context) (service.Due, error) {
 	c := g.Creator
 	image, cfg := c.Controller.Image(), c.Config()
 	ctx, cancel := context.WithTimeout(ctx, time.Duration(cfg.RequestTimeoutMs)*time.Millisecond)
 	defer cancel()
-	return service.After(growthInterval), cmp.Or(c.reassign(ctx, addedReplicas(image, g.growing(image, cfg))), c.alter(ctx, raisedMinimums(image, cfg)))
+	return service.After(growthInterval), cmp.Or(c.reassign(ctx, g.reassignments(image, cfg)), c.alter(ctx, outdatedMinimums(image, cfg)))
 }
 
-// A growingTopic lacks replicas, which the candidates may get.
-type growingTopic struct {
-	*metadata.Topic
-	candidates []*metadata.Broker
-}
-
-// growing returns the internal topics that have fewer replicas than the available brokers allow.
-func (g *Growth) growing(image *metadata.Image, cfg *config.Broker) (topics []growingTopic) {
+// reassignments returns those of the partitions that have other replicas than the available brokers allow.
+func (g *Growth) reassignments(image *metadata.Image, cfg *config.Broker) (topics []kmsg.AlterPartitionAssignmentsRequestTopic) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	available := slices.DeleteFunc(slices.Collect(image.Brokers()), func(b *metadata.Broker) bool {
 		return b.Fenced || b.InControlledShutdown || !b.HasUncordonedDirectory()
 	})
 	hasRoom := func(p metadata.Partition) bool {
-		return len(p.Replicas) < isr.SafeReplicas &&
-			slices.ContainsFunc(available, func(b *metadata.Broker) bool { return !slices.Contains(p.Replicas, b.ID) })
+		kept := without(p.Replicas, p.Removing, image.Unregistered(&p))
+		return len(kept) < isr.SafeReplicas && slices.ContainsFunc(available, func(b *metadata.Broker) bool { return !slices.Contains(kept, b.ID) })
 	}
 	passedOver := map[uuid.UUID]map[metadata.BrokerID]bool{}
-	for _, name := range owntopic.Names() {
+	for _, name := range GrowingTopics(cfg) {
 		t, exists := image.Topic(name)
-		if !exists || !grows(name, cfg) {
+		if !exists {
 			continue
 		}
 		passedOver[t.ID] = map[metadata.BrokerID]bool{}
@@ -91,12 +86,47 @@ func (g *Growth) growing(image *metadata.Image, cfg *config.Broker) (topics []gr
 				candidates = append(candidates, b)
 			}
 		}
-		if candidates != nil {
-			topics = append(topics, growingTopic{t, candidates})
+		if moves := movesOf(image, t, available, candidates); moves != nil {
+			topics = append(topics, kmsg.AlterPartitionAssignmentsRequestTopic{Topic: name, Partitions: moves})
 		}
 	}
 	g.passedOver = passedOver
 	return topics
+}
+
+// movesOf adds candidates to a topic's partitions, and puts available brokers in place of unregistered ones.
+func movesOf(image *metadata.Image, t *metadata.Topic, available, candidates []*metadata.Broker) (moves []kmsg.AlterPartitionAssignmentsRequestTopicPartition) {
+	added := map[metadata.BrokerID]int{}
+	refused := func(id metadata.BrokerID) bool { // by the controller, in any new assignment
+		b, registered := image.Broker(id)
+		return !registered || !b.HasUncordonedDirectory()
+	}
+	for i, p := range t.Partitions {
+		target := without(p.Replicas, p.Removing)
+		replicas, from := without(target, image.Unregistered(&p)), candidates
+		if len(replicas) < len(target) {
+			from = available
+		} else if len(p.Adding)+len(p.Removing) > 0 {
+			continue // an operator's reassignment must not be replaced while it can complete
+		}
+		// Without a leader there is nothing to copy, and an unregistered broker may have the only copy.
+		if p.Leader == metadata.NoBroker || slices.ContainsFunc(replicas, refused) {
+			continue
+		}
+		if replicas = extended(image, replicas, from, added); len(replicas) > 0 && !slices.Equal(replicas, target) {
+			move := kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: int32(i)}
+			for _, id := range replicas {
+				move.Replicas = append(move.Replicas, int32(id))
+			}
+			moves = append(moves, move)
+		}
+	}
+	return moves
+}
+
+func without(replicas []metadata.BrokerID, others ...[]metadata.BrokerID) []metadata.BrokerID {
+	dropped := slices.Concat(others...)
+	return slices.DeleteFunc(slices.Clone(replicas), func(id metadata.BrokerID) bool { return slices.Contains(dropped, id) })
 }
 
 func (c Creator) reassign(ctx context.Context, topics []kmsg.AlterPartitionAssignmentsRequestTopic) error {
@@ -111,10 +141,10 @@ func (c Creator) reassign(ctx context.Context, topics []kmsg.AlterPartitionAssig
 		err = kafkaerr.FromResponse(refusal.Code, refusal.Message)
 	}
 	if err != nil {
-		return fmt.Errorf("add replicas to the internal topics: %w", err)
+		return fmt.Errorf("change the replicas of the internal topics: %w", err)
 	}
 	for _, t := range topics {
-		c.Log.events.Info("the cluster has grown; adding replicas to an internal topic",
+		c.Log.events.Info("the brokers have changed; reassigning an internal topic",
 			zap.String("topic", t.Topic), zap.Int("replicas", len(t.Partitions[0].Replicas)))
 	}
 	return nil
@@ -131,52 +161,16 @@ func (c Creator) alter(ctx context.Context, topics []kmsg.IncrementalAlterConfig
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("raise %s of the internal topics: %w", minISRKey, err)
+		return fmt.Errorf("unset %s of the internal topics: %w", minISRKey, err)
 	}
 	return nil
 }
 
-// GrowingTopics returns the internal topics to which Growth adds replicas. A drain may take those away again.
+// GrowingTopics returns the internal topics whose replication factor the operator has left to the brokers.
 func GrowingTopics(cfg *config.Broker) []string {
-	return slices.DeleteFunc(slices.Clone(owntopic.Names()), func(name string) bool { return !grows(name, cfg) })
-}
-
-// grows reports whether the operator has left the replication factor of an internal topic to the brokers.
-func grows(name string, cfg *config.Broker) bool {
-	switch remote := cfg.Remote(); {
-	case name == owntopic.Transactions:
-		return !cfg.IsChosen("transaction.state.log.replication.factor")
-	case name == owntopic.ShareState:
-		return !cfg.IsChosen("share.coordinator.state.topic.replication.factor")
-	case name == owntopic.Catalog && (remote == nil || remote.MetadataReplicationFactor != 0):
-		return false
-	}
-	return !cfg.IsChosen("offsets.topic.replication.factor")
-}
-
-// addedReplicas returns the reassignments of the partitions that can have more replicas.
-func addedReplicas(image *metadata.Image, growing []growingTopic) (topics []kmsg.AlterPartitionAssignmentsRequestTopic) {
-	for _, t := range growing {
-		moves := kmsg.AlterPartitionAssignmentsRequestTopic{Topic: t.Name}
-		added := map[metadata.BrokerID]int{}
-		for i, p := range t.Partitions {
-			// Without a leader there is nothing to copy, and an operator's reassignment must not be replaced.
-			if p.Leader == metadata.NoBroker || len(p.Adding)+len(p.Removing) > 0 {
-				continue
-			}
-			if replicas := extended(image, p.Replicas, t.candidates, added); len(replicas) > len(p.Replicas) {
-				move := kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: int32(i)}
-				for _, id := range replicas {
-					move.Replicas = append(move.Replicas, int32(id))
-				}
-				moves.Partitions = append(moves.Partitions, move)
-			}
-		}
-		if moves.Partitions != nil {
-			topics = append(topics, moves)
-		}
-	}
-	return topics
+	return slices.DeleteFunc(owntopic.Names(), func(name string) bool {
+		return cfg.ChosenFor(name).Factor != 0 || name == owntopic.Catalog && cfg.Remote() == nil
+	})
 }
 
 // extended fills up a partition's replicas with candidates. It prefers other racks, and then the
@@ -202,25 +196,25 @@ func extended(image *metadata.Image, replicas []metadata.BrokerID, candidates []
 	return replicas
 }
 
-// raisedMinimums returns the changes to the internal topics that have three replicas, and still the
-// min.insync.replicas of a smaller cluster. An earlier change would stop writes until the copies are done.
-func raisedMinimums(image *metadata.Image, cfg *config.Broker) (topics []kmsg.IncrementalAlterConfigsRequestResource) {
-	unready := func(p metadata.Partition) bool {
-		return len(p.ISR) < isr.SafeReplicas || len(p.Adding)+len(p.Removing) > 0
-	}
+// outdatedMinimums returns the removal of each min.insync.replicas that Template has given a topic for another
+// number of brokers. The unset minimum then follows each partition.
+func outdatedMinimums(image *metadata.Image, cfg *config.Broker) (topics []kmsg.IncrementalAlterConfigsRequestResource) {
 	for _, name := range owntopic.Names() {
 		t, exists := image.Topic(name)
 		stored := image.Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: name})[minISRKey]
-		if !exists || stored != isr.StoredDefault || slices.ContainsFunc(t.Partitions, unready) || name == owntopic.Catalog && cfg.Remote() == nil {
+		if !exists || name == owntopic.Offsets || !isr.IsStoredDefault(stored) || cfg.ChosenFor(name).Minimum != 0 {
 			continue
 		}
-		for _, wanted := range Template(name, scaled(cfg, isr.SafeReplicas)).Configs {
-			if wanted.Name == minISRKey && *wanted.Value != stored {
-				topics = append(topics, kmsg.IncrementalAlterConfigsRequestResource{
-					ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name,
-					Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: minISRKey, Value: wanted.Value}},
-				})
-			}
+		outdated := func(p metadata.Partition) bool {
+			return strconv.Itoa(isr.Minimum(isr.Unset, p.Replicas, p.Adding, p.Removing, image.Unregistered(&p))) != stored
+		}
+		// The change clears the eligible leader replicas, which a partition without a leader is waiting for.
+		leaderless := func(p metadata.Partition) bool { return p.Leader == metadata.NoBroker }
+		if slices.ContainsFunc(t.Partitions, outdated) && !slices.ContainsFunc(t.Partitions, leaderless) {
+			topics = append(topics, kmsg.IncrementalAlterConfigsRequestResource{
+				ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name,
+				Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: minISRKey, Op: kmsg.IncrementalAlterConfigOpDelete}},
+			})
 		}
 	}
 	return topics

@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
-	"sluice/protocol/ext/owntopic"
 	"sluice/protocol/kafkaerr"
 )
 
@@ -49,11 +48,7 @@ func (c Creator) CreateInternal(ctx context.Context, name string) error {
 }
 
 func (c Creator) requestInternal(ctx context.Context, name string, validateOnly bool) (none kmsg.CreateTopicsResponseTopic, _ error) {
-	cfg := scaled(c.Config(), c.expectedBrokers())
-	topic := newTopic(name, cfg)
-	if name == owntopic.Schemas { // also on a broker that does not serve the registry
-		topic = followedTopic(name, cfg)
-	}
+	topic := Template(name, c.Config(), c.expectedBrokers())
 	results, err := c.send(ctx, []kmsg.CreateTopicsRequestTopic{topic}, validateOnly)
 	if err != nil {
 		return none, err

@@ -1,93 +1,75 @@
 package autocreate
 
 import (
-	"cmp"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/config"
-	"sluice/broker/coordinator/group"
-	"sluice/broker/coordinator/txn"
 	"sluice/protocol/ext/owntopic"
-	"sluice/replication/isr"
 )
 
 // stateSegmentBytes bounds the part of owntopic.ServiceState that is not compacted, which a node replays.
 const stateSegmentBytes = 8 << 20
 
-// followedTopic returns the CreateTopics entry for a topic that package topiclog writes.
-func followedTopic(name string, b *config.Broker) kmsg.CreateTopicsRequestTopic {
-	replicas := b.OffsetsTopicReplicationFactor
-	return kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: 1, ReplicationFactor: replicas, Configs: []kmsg.CreateTopicsRequestTopicConfig{
-		{Name: "cleanup.policy", Value: new("compact")},
-		{Name: minISRKey, Value: new(strconv.Itoa(int(replicas+1) / 2))},
-		{Name: "unclean.leader.election.enable", Value: new("false")},
-	}}
-}
-
-// Template returns the partitions and configs with which a broker creates an internal topic.
-func Template(name string, b *config.Broker) kmsg.CreateTopicsRequestTopic {
-	if name == owntopic.Schemas { // it exists, so some node has served the registry
-		return followedTopic(name, b)
-	}
-	return newTopic(name, b)
-}
-
-// newTopic returns the CreateTopics entry for a topic. An internal topic gets its coordinator's
-// settings. Any other gets this broker's explicit defaults, or -1 for the controller's.
-func newTopic(name string, b *config.Broker) kmsg.CreateTopicsRequestTopic {
-	t := kmsg.NewCreateTopicsRequestTopic()
-	t.Topic = name
+// Template returns the CreateTopics entry of an internal topic, for a cluster of that many brokers.
+func Template(name string, b *config.Broker, brokers int) kmsg.CreateTopicsRequestTopic {
+	factor, minimum := b.ChosenFor(name).Among(brokers)
+	t := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: 1, ReplicationFactor: int16(factor)}
 	set := func(key, value string) {
-		c := kmsg.NewCreateTopicsRequestTopicConfig()
-		c.Name, c.Value = key, &value
-		t.Configs = append(t.Configs, c)
+		t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: &value})
 	}
-	switch {
-	case name == owntopic.Schemas && b.SchemaRegistryAddress() != "": // also if a client asks for it first
-		return followedTopic(name, b)
-	case name == owntopic.ServiceState:
-		t = followedTopic(name, b)
-		set(owntopic.SealKey, "true")
-		set("segment.bytes", strconv.Itoa(stateSegmentBytes))
-		set("max.message.bytes", "1048588") // Kafka's default, whatever the brokers' is
-	case name == group.Topic:
-		t.NumPartitions, t.ReplicationFactor = b.OffsetsTopicNumPartitions, b.OffsetsTopicReplicationFactor
+	if name != owntopic.Offsets { // as in Kafka
+		set(minISRKey, strconv.Itoa(minimum))
+	}
+	switch name {
+	case owntopic.Schemas, owntopic.ServiceState:
+		set("cleanup.policy", "compact")
+		set("unclean.leader.election.enable", "false")
+		if name == owntopic.ServiceState {
+			set(owntopic.SealKey, "true")
+			set("segment.bytes", strconv.Itoa(stateSegmentBytes))
+			set("max.message.bytes", "1048588") // Kafka's default, whatever the brokers' is
+		}
+	case owntopic.Offsets:
+		t.NumPartitions = b.OffsetsTopicNumPartitions
 		set("compression.type", "producer")
 		set("cleanup.policy", "compact")
 		set("segment.bytes", strconv.Itoa(b.OffsetsTopicSegmentBytes))
-	case name == txn.Topic:
-		t.NumPartitions, t.ReplicationFactor = b.TransactionStateLogNumPartitions, b.TransactionStateLogReplicationFactor
+	case owntopic.Transactions:
+		t.NumPartitions = b.TransactionStateLogNumPartitions
 		set("compression.type", "uncompressed")
 		set("cleanup.policy", "compact")
-		set(minISRKey, strconv.Itoa(b.TransactionStateLogMinISR))
 		set("segment.bytes", strconv.Itoa(b.TransactionStateLogSegmentBytes))
 		set("unclean.leader.election.enable", "false")
-	case name == owntopic.ShareState:
-		t.NumPartitions, t.ReplicationFactor = b.ShareCoordinatorStateTopicNumPartitions, b.ShareCoordinatorStateTopicReplicationFactor
+	case owntopic.ShareState:
+		t.NumPartitions = b.ShareCoordinatorStateTopicNumPartitions
 		set("compression.type", "producer")
 		set("cleanup.policy", "delete")
-		set(minISRKey, strconv.Itoa(b.ShareCoordinatorStateTopicMinISR))
 		set("segment.bytes", strconv.Itoa(b.ShareCoordinatorStateTopicSegmentBytes))
 		set("retention.ms", "-1")
-	case name == owntopic.Catalog:
-		remote := b.Remote()
-		t.NumPartitions = remote.MetadataPartitions
-		t.ReplicationFactor = cmp.Or(remote.MetadataReplicationFactor, b.OffsetsTopicReplicationFactor)
+	case owntopic.Catalog:
+		t.NumPartitions = b.Remote().MetadataPartitions
 		set("cleanup.policy", "delete")
 		set("retention.ms", "-1")
 		set("retention.bytes", "-1")
-		set(minISRKey, strconv.Itoa(int(cmp.Or(remote.MetadataMinISR, min(max(t.ReplicationFactor-1, 1), isr.SafeMinimum)))))
 		set("unclean.leader.election.enable", "false")
-	default:
-		t.NumPartitions, t.ReplicationFactor = -1, -1
-		if b.NumPartitionsSet {
-			t.NumPartitions = b.NumPartitions
-		}
-		if b.DefaultReplicationFactorSet {
-			t.ReplicationFactor = b.DefaultReplicationFactor
-		}
+	}
+	return t
+}
+
+// newTopic returns the CreateTopics entry for a topic that a client has asked for. A user's topic gets this
+// broker's explicit defaults, or -1 for the controller's. Without the registry, the schemas topic is a user's.
+func newTopic(name string, b *config.Broker, brokers int) kmsg.CreateTopicsRequestTopic {
+	if owntopic.Is(name) && (name != owntopic.Schemas || b.SchemaRegistryAddress() != "") {
+		return Template(name, b, brokers)
+	}
+	t := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: -1, ReplicationFactor: -1}
+	if b.NumPartitionsSet {
+		t.NumPartitions = b.NumPartitions
+	}
+	if b.DefaultReplicationFactorSet {
+		t.ReplicationFactor = b.DefaultReplicationFactor
 	}
 	return t
 }

@@ -22,7 +22,7 @@ func TestNewTopic_Shape(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := newTopic("t", b); got.NumPartitions != c.partitions || got.ReplicationFactor != c.replicas {
+		if got := newTopic("t", b, 3); got.NumPartitions != c.partitions || got.ReplicationFactor != c.replicas {
 			t.Errorf("%v: %d partitions, %d replicas; want %d and %d", c.settings, got.NumPartitions, got.ReplicationFactor, c.partitions, c.replicas)
 		}
 	}

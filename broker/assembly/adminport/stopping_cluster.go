@@ -12,7 +12,6 @@ import (
 	"sluice/broker/node"
 	"sluice/client/quorum"
 	"sluice/protocol/ext/report"
-	"sluice/replication/isr"
 	"sluice/replication/metadata"
 )
 
@@ -52,7 +51,7 @@ func (c clusterOfNode) Partitions(_ context.Context, nodes []int32) (partitions 
 			if p := &t.Partitions[i]; slices.ContainsFunc(p.Replicas, stops) {
 				partitions = append(partitions, stopcheck.Partition{
 					Topic: t.Name, Partition: int32(i), Replicas: plainIDs(p.Replicas), ISR: plainIDs(p.ISR),
-					MinISR: isr.Minimum(minISR, p.Replicas, p.Adding, p.Removing),
+					MinISR: image.Minimum(p, minISR),
 				})
 			}
 		}

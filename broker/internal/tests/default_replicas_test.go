@@ -304,6 +304,105 @@ func TestDefaultMinimum_IsLoweredAndRestored(t *testing.T) {
 	})
 }
 
+func TestDefaultMinimum_YieldsToALaterFile(t *testing.T) {
+	t.Parallel()
+	for _, before := range []map[string]string{nil, {minISRKey: "1"}} {
+		separately(t, threeCombined, func(c *brokertest.Separate) {
+			c.Configure(before)
+			c.StartNodes()
+			c.CreateAssigned("t", [][]int32{{0, 1}})
+			c.StopNodes()
+			c.Configure(map[string]string{minISRKey: "2"})
+			c.StartNodes()
+			awaitProtection(c.Cluster, "t", "2 replicas, 2 in sync, needs 2")
+			stopNodes(c, 1)
+			c.Equal(acknowledges(c.Cluster, "t"), "false")
+			c.Set(kmsg.ConfigResourceTypeBroker, "", minISRKey, "1")
+			c.Equal(acknowledges(c.Cluster, "t"), "true")
+		})
+	}
+}
+
+func unregister(c *brokertest.Separate, id int32) {
+	c.Must((&kmsg.UnregisterBrokerRequest{BrokerID: id}).RequestWith(c.Context(), c.Kafka))
+	c.Converge()
+}
+
+func TestDefaultMinimum_CountsABrokerUntilItIsUnregistered(t *testing.T) {
+	t.Parallel()
+	separately(t, threeBrokers, func(c *brokertest.Separate) {
+		c.Config(3).Properties["log.dirs"] = c.TempDir() + "," + c.TempDir() // so a new replica gets no directory
+		c.StartNodes()
+		c.CreateAssigned("t", [][]int32{{1, 2, 3}})
+		c.CreateAssigned("chosen", [][]int32{{1, 2, 3}}, minISRKey+"=2")
+		stopNodes(c, 3, 2)
+		c.CreateAssigned("later", [][]int32{{1, 2, 3}})
+		accepted := func() string {
+			return fmt.Sprint(acknowledges(c.Cluster, "t"), acknowledges(c.Cluster, "later"), acknowledges(c.Cluster, "chosen"))
+		}
+		c.Pass(time.Hour)
+		c.Equal(accepted(), "false false false")
+		unregister(c, 3)
+		c.Equal(accepted(), "true true false")
+
+		// Broker 2 lacks that record, so it must not lead.
+		c.StopNode(1)
+		c.Must(c.TryStartNodes(2))
+		c.Pass(time.Minute)
+		topic, _ := c.Internals(0).Image().Topic("t")
+		c.Equal(topic.Partitions[0].Leader, "-1")
+
+		c.StartNodes(1, 3)
+		awaitProtection(c.Cluster, "t", "3 replicas, 3 in sync, needs 2")
+		awaitProtection(c.Cluster, "later", "3 replicas, 3 in sync, needs 2")
+		stopNodes(c, 2, 3)
+		c.Equal(accepted(), "false false false")
+		c.Equal(len(c.CommittedRecords("t")), "1")
+	})
+}
+
+func TestInternalTopics_KeepAChosenMinimumWhenTheyShrink(t *testing.T) {
+	t.Parallel()
+	separately(t, threeBrokers, func(c *brokertest.Separate) {
+		c.Configure(map[string]string{"transaction.state.log.min.isr": "2"})
+		c.StartNodes()
+		c.CreateQueue(queue.Spec{Name: "mail"})
+		c.Must(c.Begin("payments", "mail").EndTransaction(c.Context(), kgo.TryCommit))
+		c.Set(kmsg.ConfigResourceTypeTopic, owntopic.ShareState, minISRKey, "3")
+		c.Set(kmsg.ConfigResourceTypeTopic, owntopic.ShareState, minISRKey, "2")
+		stopNodes(c, 3)
+		unregister(c, 3)
+		c.Pass(time.Minute)
+		for topic, want := range map[string]string{owntopic.Offsets: "1", owntopic.Transactions: "2", owntopic.ShareState: "2"} {
+			c.Equal(protection(c.Cluster, topic), "2 replicas, 2 in sync, needs "+want)
+		}
+	})
+}
+
+func TestInternalTopics_WaitForTheBrokersOfANewCluster(t *testing.T) {
+	t.Parallel()
+	for want, later := range map[string][]int32{"3 replicas": {2, 3}, "1 replicas": nil} {
+		separately(t, threeBrokers, func(c *brokertest.Separate) {
+			for i := range c.Configs {
+				c.Configs[i].Dev, c.Configs[i].AutoFormat = false, true
+			}
+			c.StartNodes(0, 1)
+			admin, done := c.Admin, make(chan struct{})
+			go func() {
+				defer close(done)
+				admin.FindGroupCoordinators(c.Context(), "group")
+			}()
+			c.Pass(5 * time.Second)
+			_, exists := c.Internals(0).Image().Topic(owntopic.Offsets)
+			c.Equal(exists, "false")
+			c.Launch(later...)
+			<-done
+			createOffsetsTopic(c.Cluster)
+			c.Contains(protection(c.Cluster, owntopic.Offsets), want)
+		})
+	}
+}
+
 func TestInternalTopics_GrowWithTheCluster(t *testing.T) {
 	t.Parallel()
 	separately(t, []string{brokertest.Combined, brokertest.Broker, brokertest.Broker}, func(c *brokertest.Separate) {
@@ -323,7 +422,6 @@ func TestInternalTopics_GrowWithTheCluster(t *testing.T) {
 		c.StartNodes(2)
 		grown("3 replicas, 3 in sync, needs 2")
 		c.Equal(protection(c.Cluster, owntopic.ShareState), "1 replicas, 1 in sync, needs 1")
-		c.Contains(c.Warnings(), "sluice cluster reassign start "+owntopic.ShareState+" --replicas 3")
 		c.Must(c.Admin.CommitAllOffsets(c.Context(), "group", offsets))
 
 		c.Set(kmsg.ConfigResourceTypeTopic, owntopic.Transactions, minISRKey, "1")

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"sluice/protocol/uuid"
-	"sluice/replication/isr"
 	"sluice/replication/metadata"
 )
 
@@ -47,7 +46,7 @@ func (w *Watch) stakes(c Cluster, able func(metadata.BrokerID) bool) (s stakes) 
 					inSync++
 				}
 			}
-			if inSync >= isr.Minimum(configured, p.Replicas, p.Adding, p.Removing) {
+			if inSync >= c.Image.Minimum(p, configured) {
 				// A broker that has yielded is in few ISRs, and must still leave when its disk stalls.
 				s.replaceable = s.replaceable || slices.Contains(p.ISR, w.id) || w.stance == Yield
 			} else if !w.isStalled(p.Directories[at]) {

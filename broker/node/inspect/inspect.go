@@ -18,6 +18,7 @@ import (
 	"sluice/broker/metrics"
 	"sluice/broker/testhook/cleared"
 	"sluice/internal/clock"
+	"sluice/protocol/ext/owntopic"
 	"sluice/protocol/ext/report"
 	"sluice/replication/fetcher"
 	"sluice/replication/isr"
@@ -98,7 +99,7 @@ func (n *Node) partitions(yield func(metrics.Partition) bool) {
 }
 
 // UnderMinISR returns the partitions in which the broker, as their leader, refuses acks=all.
-func (n *Node) UnderMinISR() (found report.Partitions) {
+func (n *Node) UnderMinISR() (found report.UnderMinISR) {
 	for t := range n.Image().Topics() {
 		for i := range t.Partitions {
 			if p := &t.Partitions[i]; p.Leader != n.ID || len(p.ISR) == len(p.Replicas) {
@@ -106,6 +107,9 @@ func (n *Node) UnderMinISR() (found report.Partitions) {
 			}
 			if r, err := n.Replicas.Get(t.Name, int32(i)); err == nil && r.UnderMinimum() {
 				found.Add(fmt.Sprintf("%s-%d", t.Name, i))
+				if owntopic.Is(t.Name) {
+					found.Internal = slices.Compact(append(found.Internal, t.Name))
+				}
 			}
 		}
 	}

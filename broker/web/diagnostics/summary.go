@@ -84,7 +84,7 @@ func summarizeMetadata(image *metadata.Image, settings *config.Broker) metadataS
 	s.Features, _ = image.FinalizedFeatures()
 	for t := range image.Topics() {
 		overrides := image.Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: t.Name})
-		configs := summarizeConfigs(settings.ShowTopicDefaults(settings.DescribeTopic(overrides, nil), t.ReplicationFactor())).Topic
+		configs := summarizeConfigs(settings.ShowTopicDefaults(settings.DescribeTopic(overrides, nil), image.DefaultMinimum(t))).Topic
 		s.Topics = append(s.Topics, topicSummary{Name: t.Name, ID: t.ID.String(), Configs: configs, Partitions: t.Partitions})
 	}
 	return s

@@ -25,7 +25,7 @@ var (
 	// OfSCRAMLogins has the stored users as which a broker logs in to other nodes.
 	OfSCRAMLogins = JSON[[]string]("sluice.scram.logins")
 	// OfUnderMinISR has the partitions that a broker leads, and in which it refuses acks=all.
-	OfUnderMinISR = JSON[Partitions]("sluice.under.min.isr.partitions")
+	OfUnderMinISR = JSON[UnderMinISR]("sluice.under.min.isr.partitions")
 	// OfGrowingTopics has the internal topics whose replication factor follows the number of brokers.
 	OfGrowingTopics = JSON[[]string]("sluice.growing.topics")
 	// OfStrayReader has no names unless the user may describe the group and the topic.
@@ -94,6 +94,12 @@ type OversizeOperation struct {
 type Partitions struct {
 	Count int      `json:"count"`
 	First []string `json:"first,omitempty"` // up to one more than MaxNamed, which shows that there are others
+}
+
+// UnderMinISR is the report OfUnderMinISR.
+type UnderMinISR struct {
+	Partitions
+	Internal []string `json:"internal,omitempty"` // every internal topic among them
 }
 
 // Add counts a partition.

@@ -201,6 +201,9 @@ func (c *Client) Bound(ctx context.Context) (context.Context, context.CancelFunc
 // Timeout returns the request timeout.
 func (c *Client) Timeout() time.Duration { return c.timeout }
 
+// DialPlaintext opens a connection without TLS. A test replaces it to run commands in virtual time.
+var DialPlaintext = new(net.Dialer).DialContext
+
 // dialer records the last dial error per address, because kgo reports only a timeout.
 type dialer struct {
 	config *tls.Config // nil for plaintext
@@ -219,7 +222,7 @@ func (d *dialer) dial(ctx context.Context, network, address string) (net.Conn, e
 	var conn net.Conn
 	var err error
 	if d.config == nil {
-		conn, err = (&net.Dialer{}).DialContext(ctx, network, address)
+		conn, err = DialPlaintext(ctx, network, address)
 	} else {
 		conn, err = (&tls.Dialer{Config: d.config}).DialContext(ctx, network, address)
 	}

@@ -13,8 +13,6 @@ import (
 	"sluice/client/reassign"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/internal/units"
-	"sluice/replication/balance"
-	"sluice/replication/isr"
 )
 
 func (d *drain) readGrowing(ctx context.Context) (err error) {
@@ -64,9 +62,6 @@ func (d *drain) shrink(ctx context.Context) error {
 	if !d.shrinking {
 		return nil
 	}
-	if err := d.unsetMinimums(ctx, wanted); err != nil { // first, because a repeated command finds nothing to shrink
-		return err
-	}
 	altered, err := reassign.Alter(ctx, d.c.Client, wanted)
 	if err == nil {
 		err = altered.Error()
@@ -75,24 +70,5 @@ func (d *drain) shrink(ctx context.Context) error {
 		return client.Failed("remove replicas of the internal topics", err, "")
 	}
 	d.assume(wanted) // a new reading might not show them yet
-	return nil
-}
-
-// unsetMinimums keeps the topics that are about to shrink writable while one of their brokers restarts.
-func (d *drain) unsetMinimums(ctx context.Context, wanted kadm.AlterPartitionAssignmentsReq) error {
-	up := slices.IndexFunc(d.cluster.Brokers, func(b balance.Broker) bool { return b.State == balance.Up })
-	for _, topic := range d.growing {
-		if wanted[topic] == nil || up < 0 || len(d.remaining()) >= isr.SafeReplicas {
-			continue
-		}
-		switch unset, err := reassign.UnsetMinimum(ctx, d.c.Client, d.cluster.Brokers[up].ID, topic); {
-		case isDenied(err):
-			warn(d.stderr, fmt.Sprintf("%s may need every replica in sync; `sluice config delete topic %[1]s min.insync.replicas` ends that, with the right to configure it", topic))
-		case err != nil:
-			return err
-		case unset:
-			warn(d.stderr, topic+" gets the default min.insync.replicas, which follows its replicas")
-		}
-	}
 	return nil
 }

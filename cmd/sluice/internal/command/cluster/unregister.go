@@ -26,8 +26,8 @@ func newUnregisterCommand() *cobra.Command {
 		Short: "Unregister a decommissioned broker or controller",
 		Long: `Unregister a decommissioned broker. While registered, it blocks feature upgrades that it does not
 support. Its replicas stay assigned to it, so move them first with "sluice cluster drain"; the
-command warns of any that remain. A running broker cannot be unregistered; a restarted one registers
-again.
+command warns of any that remain. They no longer count for an unset min.insync.replicas, and internal
+topics replace or drop theirs. A running broker cannot be unregistered; a restarted one registers again.
 
 With --controller, unregister a controller. Run "sluice cluster quorum remove" first.`,
 		Example: `  sluice cluster unregister 4`,
@@ -139,7 +139,8 @@ func replicasLeft(topics []kmsg.MetadataResponseTopic, id int32) (warnings []str
 			id, units.Count(offline, "partition")))
 	}
 	if held > 0 {
-		warnings = append(warnings, fmt.Sprintf("%s will lack a replica until you run `sluice cluster drain %d`, or a new broker takes that ID", units.Count(held, "partition"), id))
+		warnings = append(warnings, fmt.Sprintf("%s will lack a replica until you run `sluice cluster drain %d`, or a new broker takes that ID; "+
+			"unless min.insync.replicas is set, one with fewer than three left accepts writes on a single broker", units.Count(held, "partition"), id))
 	}
 	return warnings
 }

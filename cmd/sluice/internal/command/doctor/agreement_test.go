@@ -197,6 +197,9 @@ func startSite(t *testing.T, nodes int, kafkaVersion string, configs map[string]
 // examineAs runs the doctor on the site's network, on which nodeN has the address 127.0.0.N.
 func (s site) examineAs(user string) *report {
 	login := connect.Security{Mechanism: "PLAIN", User: user, Password: "secret"}
+	if user == "" {
+		login = connect.Security{}
+	}
 	p, err := newProber(connect.Target{Seeds: s.Addresses()[:1], Security: login}, stepTimeout)
 	s.Must(err)
 	p.lookUp = func(_ context.Context, _, host string) ([]netip.Addr, error) {
@@ -211,7 +214,9 @@ func (s site) examineAs(user string) *report {
 }
 
 // tryOperations returns the errors of the operations that fail, by name.
-func (s site) tryOperations() map[string]error {
+func (s site) tryOperations() map[string]error { return s.try(operations) }
+
+func (s site) try(operations map[string]func(site, context.Context) error) map[string]error {
 	ctx, cancel := context.WithTimeout(s.Context(), 20*time.Second)
 	defer cancel()
 	failures := map[string]error{}

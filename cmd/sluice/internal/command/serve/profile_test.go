@@ -62,10 +62,6 @@ func TestDevProfile_InternalTopicsFitTheCluster(t *testing.T) {
 				n.Must(n.TryStartNodes(test.started...))
 				wantInternalReplicas(t, n.Client(), test.want)
 				synctest.Wait()
-				fix := zap.String("fix", "sluice cluster reassign start __consumer_offsets --replicas 3")
-				if warned := n.Logs.FilterField(fix).Len() > 0; warned != (test.set != "") {
-					t.Errorf("warned about replicas: %v", warned)
-				}
 				if warned := n.Logs.FilterMessageSnippet("--profile kafka").Len() > 0; warned != (len(test.roles) > 1) {
 					t.Errorf("warned about the profile: %v", warned)
 				}

@@ -81,7 +81,7 @@ func newServeCommandWith(f serveFlags) *cobra.Command {
 		Short: "Run the broker (the default command)",
 		Long: `Run the broker until SIGTERM or Ctrl-C; a second signal exits immediately.
 
-Without --config, the dev profile applies: one node, single-replica internal topics, no rebalance
+Without --config, the dev profile applies: one node that listens on localhost, no rebalance
 delay, and automatic formatting of an empty data directory. With --config, the file overrides
 Kafka's defaults, and the data directory must be formatted with "sluice format".
 --profile kafka selects Kafka's defaults without a file, and disables "sluice reset".

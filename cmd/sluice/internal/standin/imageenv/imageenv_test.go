@@ -134,7 +134,7 @@ func TestTranslate(t *testing.T) {
 		},
 		"ZooKeeper file": {
 			files:   pairs{"/opt/kafka/config/server.properties": "zookeeper.connect=z\ntransaction.state.log.replication.factor=3"},
-			want:    pairs{"offsets.topic.replication.factor": "1", "transaction.state.log.replication.factor": "", "sluice.zookeeper.brokers": "1"},
+			want:    pairs{"offsets.topic.replication.factor": "", "group.initial.rebalance.delay.ms": "0", "transaction.state.log.replication.factor": "", "sluice.zookeeper.brokers": "1"},
 			warning: "runs alone",
 		},
 		"ZooKeeper cluster, advice followed": {

@@ -11,13 +11,6 @@ import (
 	"sluice/protocol/kafkaversion"
 )
 
-// singleBrokerConfigs are the dev profile's settings without which groups and transactions on a
-// single broker hang or wait.
-var singleBrokerConfigs = []string{
-	"offsets.topic.replication.factor", "transaction.state.log.replication.factor", "transaction.state.log.min.isr",
-	"share.coordinator.state.topic.replication.factor", "share.coordinator.state.topic.min.isr", "group.initial.rebalance.delay.ms",
-}
-
 // configureNode sets the node's id and roles. A ZooKeeper broker becomes its own controller.
 func (t *translation) configureNode() error {
 	if roles := t.get("process.roles"); roles == "" || roles == "combined" {
@@ -42,9 +35,8 @@ func (t *translation) configureNode() error {
 		t.warnf("StandardAuthorizer replaces %s: ACLs stored in ZooKeeper do not apply", class)
 	}
 	if t.ConfigFile != "" { // a file turns the dev profile off
-		for _, key := range singleBrokerConfigs {
-			t.setDefault(key, config.DevProfile()[key])
-		}
+		const delay = "group.initial.rebalance.delay.ms"
+		t.setDefault(delay, config.DevProfile()[delay])
 	}
 	t.setDefault(health.ZooKeeperBrokersConfig, "1")
 	return nil

@@ -9,6 +9,7 @@ import (
 	"testing/fstest"
 
 	"sluice/broker/config"
+	"sluice/protocol/ext/owntopic"
 	"sluice/internal/properties"
 )
 
@@ -81,8 +82,8 @@ func TestTranslate_ServerStart(t *testing.T) {
 		for _, l := range b.Listeners {
 			got = append(got, l.String())
 		}
-		if strings.Join(got, ",") != test.want || b.OffsetsTopicReplicationFactor != 1 {
-			t.Errorf("%s: got the listeners %v and %d replicas of offsets", name, got, b.OffsetsTopicReplicationFactor)
+		if replicas, _ := b.ChosenFor(owntopic.Offsets).Among(1); strings.Join(got, ",") != test.want || replicas != 1 {
+			t.Errorf("%s: got the listeners %v and %d replicas of offsets", name, got, replicas)
 		}
 	}
 }
