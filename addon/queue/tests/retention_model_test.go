@@ -24,15 +24,19 @@ import (
 
 const day = 24 * time.Hour
 
-type keptRecord struct{ stamped, written time.Time }
+type keptRecord struct {
+	stamped, written time.Time
+	replayed         time.Time // the last start at which the journal may have written it again, or written
+}
 
 type keptTopic struct {
-	name    string
-	records []keptRecord
-	start   int64
-	configs map[string]string
-	queues  map[string]int64 // the first unfinished offset of each
-	group   int64            // the offset of a consumer group that never returns, or -1
+	name      string
+	records   []keptRecord
+	start     int64
+	configs   map[string]string
+	queues    map[string]int64 // the first unfinished offset of each
+	group     int64            // the offset of a consumer group that never returns, or -1
+	journaled bool             // a record was written or copied since the last start
 }
 
 type keepModel struct {
@@ -43,9 +47,12 @@ type keepModel struct {
 	steps   []string
 }
 
-// expired is the manual's table.
-func (m *keepModel) expired(t *keptTopic, offset int64) bool {
+// expired is the manual's table. Unless sure, a replay of the journal does not count as a write.
+func (m *keepModel) expired(t *keptTopic, offset int64, sure bool) bool {
 	r, needed := t.records[offset], false
+	if sure {
+		r.written = r.replayed
+	}
 	for _, position := range t.queues {
 		needed = needed || position <= offset
 	}
@@ -69,38 +76,38 @@ func (m *keepModel) expired(t *keptTopic, offset int64) bool {
 	return old && !(waits && needed) || !needed && older(t.configs[queuewire.KeepFinishedMs])
 }
 
-// dueStart returns the range in which the log start offset must be.
-func (m *keepModel) dueStart(t *keptTopic) (least, most int64) {
+// dueStart returns the least log start offset if sure, and otherwise the greatest.
+func (m *keepModel) dueStart(t *keptTopic, sure bool) int64 {
 	end := int64(len(t.records))
 	expire := func(offset int64) int64 {
-		for offset < end && m.expired(t, offset) {
+		for offset < end && m.expired(t, offset, sure) {
 			offset++
 		}
 		return offset
 	}
-	least = expire(t.start)
+	start := expire(t.start)
 	if t.configs[queuewire.DeleteOnAck] != "true" || len(t.queues) == 0 && t.group < 0 {
-		return least, least
+		return start
 	}
 	finished := end
 	for _, position := range t.queues {
 		finished = min(finished, position)
 	}
-	switch {
-	case t.group >= least:
+	if t.group >= start || t.group >= 0 && sure { // an offset below the start may have expired
 		finished = min(finished, t.group)
-	case t.group >= 0: // its offset may have expired
-		return least, expire(max(least, finished))
 	}
-	least = expire(max(least, finished))
-	return least, least
+	return expire(max(start, finished))
 }
 
 func (m *keepModel) check() {
 	m.Pass(12 * time.Second)
 	for _, t := range m.topics {
-		least, most := m.dueStart(t)
+		least, most := m.dueStart(t, true), m.dueStart(t, false)
 		start := m.SumOf(m.Admin.ListStartOffsets(m.Context(), t.name))
+		for waited := 0; start < least && waited < 12; waited++ { // the first upload after a crash is late
+			m.Pass(5 * time.Second)
+			start = m.SumOf(m.Admin.ListStartOffsets(m.Context(), t.name))
+		}
 		if start < least || start > most {
 			m.Fatalf("%s starts at %d, want %d to %d, after:\n%s", t.name, start, least, most, strings.Join(m.steps, "\n"))
 		}
@@ -146,8 +153,9 @@ func (m *keepModel) send(t *keptTopic) {
 	for range 2 {
 		r := &kgo.Record{Topic: t.name, Value: []byte("job"), Timestamp: time.Now().Add(-age)}
 		m.Must(m.Kafka.ProduceSync(m.Context(), r).FirstErr())
-		t.records = append(t.records, keptRecord{r.Timestamp, time.Now()})
+		t.records = append(t.records, keptRecord{r.Timestamp, time.Now(), time.Now()})
 	}
+	t.journaled = true
 }
 
 func (m *keepModel) toggleQueue(t *keptTopic) {
@@ -242,6 +250,7 @@ func (m *keepModel) compare(t *keptTopic, from int64, losses []retention.Loss) {
 
 func (m *keepModel) move(t *keptTopic) {
 	order := m.random.Perm(3)
+	t.journaled = true
 	var assignments kadm.AlterPartitionAssignmentsReq
 	assignments.Assign(t.name, 0, []int32{int32(order[0] + 1)})
 	m.note("move %s to broker %d and then add %d", t.name, order[0]+1, order[1]+1)
@@ -261,6 +270,14 @@ func (m *keepModel) restartAfter(d time.Duration, crash bool) {
 	}
 	time.Sleep(d)
 	m.start()
+	for _, t := range m.topics {
+		for i := range t.records {
+			if crash && t.journaled {
+				t.records[i].replayed = time.Now()
+			}
+		}
+		t.journaled = false
+	}
 }
 
 func (m *keepModel) start() {
@@ -339,6 +356,7 @@ func runKeepModel(t *testing.T, seed uint64, bucket brokertest.Bucket) {
 		m.configure(topic, "retention.ms", "")
 		m.work(topic, topic.name)
 		m.work(topic, "on-"+topic.name)
+		m.check()
 	}
 	m.restartAfter(8*day, false)
 	m.check()
