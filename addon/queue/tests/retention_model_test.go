@@ -248,8 +248,8 @@ func (m *keepModel) compare(t *keptTopic, from int64, losses []retention.Loss) {
 	}
 }
 
-func (m *keepModel) move(t *keptTopic) {
-	order := m.random.Perm(3)
+// move gives a topic the first of some brokers, counted from 0, and then also the second.
+func (m *keepModel) move(t *keptTopic, order []int) {
 	t.journaled = true
 	var assignments kadm.AlterPartitionAssignmentsReq
 	assignments.Assign(t.name, 0, []int32{int32(order[0] + 1)})
@@ -315,7 +315,7 @@ func (m *keepModel) step() {
 			m.configure(t, queuewire.DeleteOnAck, m.pick("", "true"))
 		}
 	case 13, 14:
-		m.move(t)
+		m.move(t, m.random.Perm(3))
 	default:
 		m.restartAfter(time.Duration(2+m.random.IntN(4))*day, m.random.IntN(3) == 0)
 	}
@@ -346,7 +346,20 @@ func runKeepModel(t *testing.T, seed uint64, bucket brokertest.Bucket) {
 	m.start()
 	m.createTopic("local")
 	m.createTopic("tiered", "remote.storage.enable=true", "local.retention.ms=1000", "sluice.remote.upload.max.age.ms=1000")
-	for range 40 {
+	// Random steps soon choose a retention, so every run begins with a move within the built-in week.
+	for _, topic := range m.topics {
+		m.send(topic)
+	}
+	m.check()
+	m.restartAfter(4*day, false)
+	for _, topic := range m.topics {
+		m.move(topic, []int{2, 0})
+	}
+	m.check()
+	m.restartAfter(4*day, false)
+	m.check()
+
+	for range 35 {
 		m.step()
 	}
 
