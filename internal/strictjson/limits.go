@@ -1,6 +1,7 @@
 package strictjson
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 )
@@ -21,6 +22,11 @@ func (e *LimitError) Error() string { return e.reason }
 
 // Check returns a *LimitError if data exceeds the limits. It does not validate the syntax.
 func (l Limits) Check(data []byte) error {
+	// Most documents are too short to exceed a limit, and the meter takes a step for each byte.
+	short := !exceeds(len(data), l.Bytes) && !exceeds(len(data), l.Length) && !exceeds(len(data), l.Values)
+	if short && !exceeds(bytes.Count(data, []byte("["))+bytes.Count(data, []byte("{")), l.Depth) {
+		return nil
+	}
 	m := meter{limits: l}
 	_, err := m.scan(data)
 	return err

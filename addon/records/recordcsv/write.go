@@ -3,6 +3,7 @@
 package recordcsv
 
 import (
+	"bufio"
 	"bytes"
 	"encoding/base64"
 	"encoding/csv"
@@ -10,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"unicode/utf8"
 
 	"sluice/addon/records/recordjson"
@@ -103,11 +105,17 @@ func (w Writer) cellsOf(d recordjson.Decoded, part schemas.Part) (cell, format s
 // isLostInText reports whether readers of CSV may drop or change a byte, as they do a carriage return.
 func isLostInText(b byte) bool { return b < ' ' && b != '\t' && b != '\n' }
 
+// rowBuffers keeps csv.NewWriter from allocating 4 KiB for each row.
+var rowBuffers = sync.Pool{New: func() any { return bufio.NewWriter(nil) }}
+
 func appendRow(to []byte, cells []string) ([]byte, error) {
 	for i, cell := range cells {
 		cells[i] = guard(strings.ToValidUTF8(strings.ReplaceAll(cell, "\x00", "\ufffd"), "\ufffd")) // only further columns have such bytes
 	}
 	out := bytes.NewBuffer(to)
-	err := csv.NewWriter(out).WriteAll([][]string{cells})
+	buffer := rowBuffers.Get().(*bufio.Writer)
+	defer rowBuffers.Put(buffer)
+	buffer.Reset(out)
+	err := csv.NewWriter(buffer).WriteAll([][]string{cells})
 	return out.Bytes(), err
 }

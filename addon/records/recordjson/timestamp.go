@@ -14,7 +14,12 @@ import (
 const minTimestampMs, maxTimestampMs = 1e11, 9e12
 
 // FormatTimestamp returns a record's timestamp as a line has it.
-func FormatTimestamp(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z07:00") }
+func FormatTimestamp(t time.Time) string {
+	// Package time is several times faster with this layout than with one that has milliseconds.
+	text := t.UTC().AppendFormat(make([]byte, 0, 32), time.RFC3339)
+	ms := t.Nanosecond() / 1e6
+	return string(append(text[:len(text)-1], '.', '0'+byte(ms/100), '0'+byte(ms/10%10), '0'+byte(ms%10), 'Z'))
+}
 
 // ParseTimestamp reads what SpellTime turns into RFC 3339, or milliseconds since 1970.
 func ParseTimestamp(text string) (time.Time, error) {

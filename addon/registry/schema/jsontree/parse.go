@@ -35,7 +35,8 @@ func parse(data []byte, maxNesting int) (*Value, error) {
 	if !utf8.Valid(data) {
 		return nil, errors.New("the text is not valid UTF-8")
 	}
-	b := builder{text: string(data), maxNesting: maxNesting}
+	const usualPending = 16 // growing to that would take a third of the time of a small document
+	b := builder{text: string(data), maxNesting: maxNesting, pending: make([]Value, 0, usualPending)}
 	// Half of a surrogate pair becomes U+FFFD, because the libraries that write payloads accept it.
 	err := json.Unmarshal(data, &b, jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {

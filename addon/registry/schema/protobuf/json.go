@@ -43,7 +43,8 @@ func (s *Schema) Decode(payload []byte) (_ []byte, err error) {
 		return nil, schema.ErrDocumentBytes
 	}
 	message := dynamicpb.NewMessage(descriptor)
-	if err := (proto.UnmarshalOptions{Resolver: s.types}).Unmarshal(data, message); err != nil {
+	// The check has also looked for the required fields.
+	if err := (proto.UnmarshalOptions{Resolver: s.types, AllowPartial: true}).Unmarshal(data, message); err != nil {
 		return nil, libraryError(err)
 	}
 	if err := s.rewriteOpaqueValues(message, wrapBytes); err != nil {
