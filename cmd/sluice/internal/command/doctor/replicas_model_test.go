@@ -163,6 +163,7 @@ func (w *walk) drain(ids []int32) {
 	w.cordons = append(w.cordons, ids...)
 	for _, id := range ids {
 		w.StopNode(id)
+		w.Converge()
 		w.Must(w.run(fmt.Sprint("cluster unregister ", id)))
 	}
 }
