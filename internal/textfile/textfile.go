@@ -2,7 +2,8 @@
 // through it, so that all of them accept the same forms.
 //
 // A UTF-8 byte order mark (BOM) is dropped, UTF-16 with a BOM becomes UTF-8, and CRLF becomes LF.
-// Malformed UTF-16 becomes U+FFFD. All other bytes pass through, whether or not they are valid UTF-8.
+// UTF-32, and UTF-16 that is cut off, are errors. Other malformed UTF-16 becomes U+FFFD. All other
+// bytes pass through, whether or not they are valid UTF-8.
 package textfile
 
 import (
@@ -12,9 +13,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 )
 
 // ErrTooLarge is returned for text that exceeds the caller's limit.
@@ -69,22 +67,25 @@ func (b *boundedReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// NewReader decodes a stream. It returns each line as soon as the line is complete, except that it waits
-// for the three bytes that could be a BOM. It does not touch r before the first Read.
-func NewReader(r io.Reader) io.Reader {
-	const bufferBytes = 64 << 10 // the decoder alone would read a file in small pieces
-	decoded := transform.NewReader(bufio.NewReaderSize(r, bufferBytes), unicode.BOMOverride(transform.Nop))
-	return &reader{in: bufio.NewReaderSize(decoded, bufferBytes)}
-}
+const bufferBytes = 64 << 10
+
+// NewReader decodes a stream. It returns each line as soon as the line is complete, and does not touch r
+// before the first Read.
+func NewReader(r io.Reader) io.Reader { return &reader{in: bufio.NewReaderSize(r, bufferBytes)} }
 
 // reader turns CRLF into LF.
 type reader struct {
-	in   *bufio.Reader
-	line []byte // not yet returned; points into in's buffer
-	err  error  // returned once line is empty
+	in    *bufio.Reader
+	begun bool   // in is the decoded text
+	line  []byte // not yet returned; points into in's buffer
+	err   error  // returned once line is empty
 }
 
 func (r *reader) Read(p []byte) (int, error) {
+	if !r.begun {
+		r.begun = true
+		r.in, r.err = decoded(r.in)
+	}
 	if len(r.line) == 0 && r.err == nil {
 		r.nextLine()
 	}

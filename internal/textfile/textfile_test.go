@@ -3,6 +3,7 @@ package textfile
 import (
 	"bytes"
 	"encoding/binary"
+	"fmt"
 	"io"
 	"strings"
 	"testing"
@@ -25,7 +26,7 @@ func FuzzNewReader(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		_, _ = io.Copy(io.Discard, NewReader(strings.NewReader(text))) // must not panic
-		if !utf8.ValidString(text) || strings.HasPrefix(text, "\ufeff") || strings.HasPrefix(text, "\x00") {
+		if !utf8.ValidString(text) || strings.HasPrefix(text, "\ufeff") || strings.Contains(text, "\x00") || strings.HasSuffix(text, replacement) {
 			return
 		}
 		for name, encoded := range map[string][]byte{
@@ -52,10 +53,26 @@ func TestReadAll_NamesTheCause(t *testing.T) {
 	}
 }
 
+func TestNewReader_RefusesWhatIsNotWholeUTF16(t *testing.T) {
+	whole := string(encodeUTF16(binary.LittleEndian, "a\ufffd\nb😀"))
+	for content, want := range map[string]string{
+		"\xff\xfe\x00\x00a\x00\x00\x00": "line 1 contains NUL bytes (UTF-32",
+		whole[:len(whole)-1]:            "line 2 ends in the middle",
+		whole[:len(whole)-2]:            "line 2 ends in the middle",
+		whole:                           "<nil>",
+		"\x00a\x00\ufffd":               "<nil>",
+		"\ufeffa\x00\ufffd":             "<nil>",
+	} {
+		if _, err := io.ReadAll(NewReader(strings.NewReader(content))); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%q: got %v, want %s", content, err, want)
+		}
+	}
+}
+
 func TestNewReader_DoesNotReadPastALine(t *testing.T) {
 	later := strings.NewReader("later")
-	n, err := NewReader(io.MultiReader(strings.NewReader("ab\n"), later)).Read(make([]byte, 16))
-	if n != 3 || err != nil || later.Len() != len("later") {
+	n, err := NewReader(io.MultiReader(strings.NewReader("a\n"), later)).Read(make([]byte, 16))
+	if n != 2 || err != nil || later.Len() != len("later") {
 		t.Errorf("read %d bytes, %v; %d bytes left", n, err, later.Len())
 	}
 }

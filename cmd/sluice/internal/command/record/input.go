@@ -15,7 +15,6 @@ import (
 	"sluice/addon/records/recordcsv"
 	"sluice/addon/records/recordjson"
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/strictjson"
 	"sluice/internal/textfile"
 )
@@ -124,8 +123,11 @@ func (o inputOptions) open(r io.Reader) (source, error) {
 	if o.whole {
 		return o.openWhole(r), nil
 	}
-	if o.isText() && !output.IsTerminal(r) { // the decoder would hold back a first line of one character
+	if o.isText() {
 		r = textfile.NewReader(r)
+	}
+	if o.isText() || o.layout == "" {
+		r = &lineHolder{from: r}
 	}
 	if o.csv {
 		return o.openCSV(r), nil
@@ -150,7 +152,7 @@ func (o inputOptions) open(r io.Reader) (source, error) {
 			}
 			return o.finish(record), nil
 		}
-		if err := lines.Err(); errors.Is(err, bufio.ErrTooLong) {
+		if err := lines.Err(); errors.Is(err, bufio.ErrTooLong) || errors.Is(err, errRecordTooLong) {
 			return recordjson.Decoded{}, fmt.Errorf("line %d is longer than %d bytes", number+1, lineBytesMax)
 		} else if err != nil {
 			return recordjson.Decoded{}, fmt.Errorf("cannot read the input: %w", err)

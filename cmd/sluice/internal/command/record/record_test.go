@@ -171,6 +171,19 @@ func TestInput_Limits(t *testing.T) {
 	}
 }
 
+func TestLineHolder_PassesOnOnlyLinesWithinTheLimit(t *testing.T) {
+	const text = "a line\n\nthe last"
+	if err := iotest.TestReader(&lineHolder{from: iotest.OneByteReader(strings.NewReader(text))}, []byte(text)); err != nil {
+		t.Error(err)
+	}
+	for size, want := range map[int64]error{lineBytesMax: nil, lineBytesMax + 1: errRecordTooLong} {
+		passed, err := io.Copy(io.Discard, &lineHolder{from: io.LimitReader(endless{}, size)})
+		if !errors.Is(err, want) || (passed == size) != (want == nil) || (passed == 0) != (want != nil) {
+			t.Errorf("of %d bytes, %d have passed: %v", size, passed, err)
+		}
+	}
+}
+
 func TestSplitLines_AcrossReads(t *testing.T) {
 	want := []string{"a long line", "", "b\r", "last"}
 	lines := bufio.NewScanner(iotest.OneByteReader(strings.NewReader(strings.Join(want, "\n"))))

@@ -130,11 +130,7 @@ func recordSize(r *kgo.Record) int64 {
 // readRecords yields each line of standard input until yield returns false.
 func (in *invocation) readRecords(format lineFormat, maxBytes int, yield func(*kgo.Record) bool) error {
 	prompt := output.IsTerminal(in.In) && output.IsTerminal(in.Out)
-	text := in.In
-	if !output.IsTerminal(text) { // the decoder would hold back a first line of one character
-		text = textfile.NewReader(text)
-	}
-	lines := bufio.NewScanner(text)
+	lines := bufio.NewScanner(textfile.NewReader(in.In))
 	lines.Buffer(nil, maxBytes)
 	for number := 1; ; number++ {
 		if prompt {
