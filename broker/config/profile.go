@@ -63,8 +63,8 @@ A profile is a set of defaults. This page is generated from `+"`broker/config`"+
 | started with | defaults | empty data directory | reset |
 |---|---|---|---|
 | neither of the below | the dev profile, for a laptop or a test suite | formatted at start | allowed ([Admin port](../operate/admin-port.md)) |
-| `+"`--profile kafka`"+` or `+"`SLUICE_PROFILE=kafka`"+` | Kafka's ([Configs](configs.md)) | formatted at start | refused |
-| `+"`--config server.properties`"+` | Kafka's | needs `+"`sluice format`"+` | refused |
+| `+"`--profile kafka`"+` or `+"`SLUICE_PROFILE=kafka`"+` | Kafka's ([Configs](configs.md)), with [exceptions](#differences-from-kafka-in-every-profile) | formatted at start | refused |
+| `+"`--config server.properties`"+` | the same | needs `+"`sluice format`"+` | refused |
 
 Flags and `+"`KAFKA_*`"+` variables override single settings and leave the others alone. Without a file, the data
 directory defaults to the one that `+"`sluice serve --help`"+` names, and the node is node 1 with both roles.
@@ -93,6 +93,9 @@ the members of every type of group [join again](../guides/groups.md#restarting-t
 
 - Without `+"`advertised.listeners`"+`, a listener on all interfaces advertises to each client an address that it can reach: [Addresses](../start/usage.md#addresses).
 - Unless they are set, new and internal topics get up to three replicas, and three need two in sync: [Default replicas](../operate/durability.md#default-replicas).
+- A write is [synced](../operate/durability.md#syncing) before it is acknowledged, and `+"`acks=1`"+` [waits for the in-sync replicas](../operate/durability.md#acks1).
+- Unless a retention time is set, a record stays for a week after its write too, and until queues have finished it: [Retention](../start/usage.md#retention).
+- Unless `+"`offsets.retention.minutes`"+` is set, an idle offset stays as long as its records: [Consumer groups](../guides/groups.md#consumer-groups).
 - Topic creation, explicit or automatic, responds only once the partitions are writable.
 `)
 	return out.Flush()
