@@ -63,6 +63,11 @@ func (f *follower) lastCaughtUpMs() int64 {
 
 const neverMs = 0 // earlier than any clock reading
 
+// forgetFetches makes the follower show again that it keeps up.
+func (f *follower) forgetFetches() {
+	f.caughtUpMs, f.lastFetchMs, f.leaderEndAtFetch, f.session = neverMs, neverMs, -1, nil
+}
+
 // caughtUp reports whether the follower is caught up, or was within lagTimeMaxMs.
 func (f *follower) caughtUp(leaderEndOffset, nowMs, lagTimeMaxMs int64) bool {
 	return f.logEndOffset == leaderEndOffset || nowMs-f.lastCaughtUpMs() <= lagTimeMaxMs
@@ -94,7 +99,7 @@ func (s *State) assignFollowers(newEpoch, keepOffsets bool, logEndOffset, nowMs 
 			if !keepOffsets {
 				f.logEndOffset, f.logStartOffset, f.brokerEpoch = -1, -1, noBrokerEpoch
 			}
-			f.caughtUpMs, f.lastFetchMs, f.leaderEndAtFetch, f.session = neverMs, neverMs, -1, nil
+			f.forgetFetches()
 			if s.inSync(id) {
 				f.caughtUpMs, f.lastFetchMs, f.leaderEndAtFetch = nowMs, nowMs, logEndOffset
 			}

@@ -10,6 +10,7 @@ func (s *State) AdvanceHighWatermark(logEndOffset int64, minimum int, nowMs, lag
 	if !s.Leads() {
 		return false
 	}
+	s.forgetAbsent(members)
 	// The controller may still elect the replicas whose removal left the ISR this small (KIP-966).
 	// They would lack any record that was committed now, even one written with acks=1.
 	if len(s.registration.ISR) < s.effectiveMinimum(minimum) {
@@ -18,16 +19,7 @@ func (s *State) AdvanceHighWatermark(logEndOffset int64, minimum int, nowMs, lag
 	committed := logEndOffset
 	for i := range s.followers {
 		f := &s.followers[i]
-		if f.logEndOffset >= committed {
-			continue
-		}
-		switch {
-		case s.inMaximalISR(f.id):
-			// It may be elected, and the other replicas would then truncate what it lacks.
-			committed = f.logEndOffset
-		case !f.slowness.slow && f.caughtUp(logEndOffset, nowMs, lagTimeMaxMs) && f.eligible(members):
-			// It must reach the high watermark to join the ISR, and under steady writes it could
-			// trail a moving one forever.
+		if f.logEndOffset < committed && s.awaits(f, nowMs, lagTimeMaxMs) {
 			committed = f.logEndOffset
 		}
 	}
@@ -38,6 +30,27 @@ func (s *State) AdvanceHighWatermark(logEndOffset int64, minimum int, nowMs, lag
 	}
 	s.highWatermark = committed
 	return true
+}
+
+// awaits reports whether the high watermark waits for a follower that lacks records.
+func (s *State) awaits(f *follower, nowMs, lagTimeMaxMs int64) bool {
+	if s.inMaximalISR(f.id) { // it may be elected, and the other replicas would then truncate what it lacks
+		return true
+	}
+	// It must reach the high watermark to join the ISR, and under steady writes it could trail a moving
+	// one forever.
+	caughtUpMs := f.lastCaughtUpMs()
+	return !f.slowness.slow && caughtUpMs != neverMs && nowMs-caughtUpMs <= lagTimeMaxMs
+}
+
+// forgetAbsent forgets when the followers that cannot join the ISR were caught up. A broker that returns
+// within lagTimeMaxMs would otherwise stop all commits until it has copied what it has missed.
+func (s *State) forgetAbsent(members Members) {
+	for i := range s.followers {
+		if f := &s.followers[i]; !s.inSync(f.id) && !f.eligible(members) {
+			f.forgetFetches()
+		}
+	}
 }
 
 // FollowHighWatermark adopts the leader's high watermark, capped at the log end offset, and reports

@@ -33,9 +33,11 @@ func (r *trio) decide(p *Proposal) {
 }
 
 // fetch lets a follower catch up, and join if it may.
-func (r *trio) fetch(id BrokerID) {
+func (r *trio) fetch(id BrokerID) { r.fetchAt(id, r.end, AnyBrokerEpoch) }
+
+func (r *trio) fetchAt(id BrokerID, offset int64, epoch BrokerEpoch) {
 	r.nowMs++
-	q := FollowerFetch{Broker: id, BrokerEpoch: AnyBrokerEpoch, FetchOffset: r.end, LeaderEndOffset: r.end, NowMs: r.nowMs}
+	q := FollowerFetch{Broker: id, BrokerEpoch: epoch, FetchOffset: offset, LeaderEndOffset: r.end, NowMs: r.nowMs}
 	if _, err := r.FollowerFetched(q, 0, serves); err != nil {
 		r.t.Fatal(err)
 	}
