@@ -2,8 +2,8 @@
 // (num.replica.fetchers), each with its own goroutine and connection. Package pull builds the
 // requests and handles the responses.
 //
-// A partition is assigned to at most one loop. Each loop's mutex guards its plan and is released
-// during network I/O. Calls to Apply and Close must not overlap.
+// A partition is assigned to at most one loop. Its former loop may still use the replica, which
+// refuses writes in the former leader epoch. Calls to Apply and Close must not overlap.
 package fetcher
 
 import (
@@ -69,6 +69,7 @@ type Set struct {
 	fetchers int // loops for each leader
 	loops    map[loopKey]*Loop
 	at       map[topicpartition.Key]loopKey // which loop has a partition
+	running  sync.WaitGroup                 // the loops' goroutines, also those of stopped loops
 	failed   atomic.Int64                   // len(failures); reassignment clears a partition's failure
 	mu       sync.Mutex
 	failures map[topicpartition.Key]struct{} // guarded by mu
@@ -93,7 +94,7 @@ func (s *Set) MaxLag() int64 {
 	largest := int64(0)
 	for _, l := range s.Loops() {
 		l.mu.Lock()
-		largest = max(largest, l.mu.plan.MaxLag())
+		largest = max(largest, l.planLocked().MaxLag())
 		l.mu.Unlock()
 	}
 	return largest
@@ -147,10 +148,10 @@ func (s *Set) logEvent(leader metadata.BrokerID, e pull.Event) {
 }
 
 // Apply assigns a delta's partitions to their leaders' loops. The replicas must have applied the
-// delta first. Calls must not overlap.
+// delta first. Calls must not overlap. It waits for no disk, unless num.replica.fetchers has changed.
 func (s *Set) Apply(d *metadata.Delta) {
 	if fetchers := max(1, s.options.Settings().Fetchers); fetchers != s.fetchers {
-		s.Close()
+		s.Close() // the leader epochs stay, so a replica could not refuse a former loop's truncation
 		s.fetchers = fetchers
 		d = metadata.DeltaBetween(metadata.NewMachine(metadata.Settings{}).Image(), d.Next)
 	}
@@ -175,11 +176,7 @@ func (s *Set) Apply(d *metadata.Delta) {
 	}
 	for _, l := range s.Loops() {
 		if changes := touched[l]; len(changes) > 0 {
-			l.change(func(p *pull.Plan) {
-				for _, change := range changes {
-					change(p)
-				}
-			})
+			l.change(changes)
 		}
 	}
 	if len(touched) > 0 {
@@ -301,4 +298,5 @@ func (s *Set) Close() {
 		s.stop(at, l)
 	}
 	clear(s.at)
+	s.running.Wait()
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -23,17 +24,19 @@ type Loop struct {
 	client Client      // nil if driven externally
 	wake   wake.Signal // capacity 1; signals a plan change
 	cancel context.CancelFunc
-	done   chan struct{} // closed when its goroutine has ended
 
 	// Only the goroutine uses these.
 	failing bool // the last request got no response
 	size    responseSize
 
+	// The plan writes and syncs logs, so mu is held for as long as a disk stalls. Set.Apply must not wait
+	// for that, and therefore only sets stopped and pending.
 	mu struct {
 		sync.Mutex
-		plan    *pull.Plan
-		stopped bool
+		plan *pull.Plan
 	}
+	stopped atomic.Bool
+	pending atomic.Pointer[[]func(*pull.Plan)] // changes that precede the plan's next use, or nil
 }
 
 func (s *Set) startLoop(at loopKey) *Loop {
@@ -43,10 +46,9 @@ func (s *Set) startLoop(at loopKey) *Loop {
 		return l
 	}
 	l.client = s.options.Dial(fmt.Sprintf("broker-%d-fetcher-%d", s.options.NodeID, at.shard))
-	l.done = make(chan struct{})
 	var ctx context.Context
 	ctx, l.cancel = context.WithCancel(context.Background())
-	go l.run(ctx)
+	s.running.Go(func() { l.run(ctx) })
 	return l
 }
 
@@ -57,26 +59,42 @@ func (l *Loop) Leader() metadata.BrokerID { return l.at.leader }
 func (l *Loop) Next() (request kmsg.Request, waitMs int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.mu.stopped {
+	if l.stopped.Load() {
 		return nil, -1
 	}
-	return l.mu.plan.Next(l.set.options.NowMs())
+	return l.planLocked().Next(l.set.options.NowMs())
 }
 
 // Answered handles the response or error for Next's request. A stopped loop ignores it.
 func (l *Loop) Answered(request kmsg.Request, response kmsg.Response, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.mu.stopped {
-		l.mu.plan.Answered(request, response, err, l.set.options.NowMs())
+	if !l.stopped.Load() {
+		l.planLocked().Answered(request, response, err, l.set.options.NowMs())
 	}
 }
 
-// stop ends the loop and waits until it no longer uses any log.
+// planLocked returns the plan with all changes applied.
+func (l *Loop) planLocked() *pull.Plan {
+	if l.pending.Load() == nil {
+		return l.mu.plan
+	}
+	for _, change := range l.takePending() {
+		change(l.mu.plan)
+	}
+	return l.mu.plan
+}
+
+func (l *Loop) takePending() []func(*pull.Plan) {
+	if changes := l.pending.Swap(nil); changes != nil {
+		return *changes
+	}
+	return nil
+}
+
+// stop ends the loop, which may still complete the handling of one response.
 func (l *Loop) stop() {
-	l.mu.Lock()
-	l.mu.stopped = true
-	l.mu.Unlock()
+	l.stopped.Store(true)
 	if l.client == nil {
 		return
 	}
@@ -84,19 +102,15 @@ func (l *Loop) stop() {
 	if err := l.client.Close(); err != nil {
 		l.set.options.Log.Debug("closing a fetcher's connection", zap.Error(err))
 	}
-	<-l.done
 }
 
-// change modifies the plan and wakes the loop.
-func (l *Loop) change(f func(p *pull.Plan)) {
-	l.mu.Lock()
-	f(l.mu.plan)
-	l.mu.Unlock()
+// change queues changes of the plan and wakes the loop. Calls must not overlap.
+func (l *Loop) change(changes []func(*pull.Plan)) {
+	l.pending.Store(new(append(l.takePending(), changes...)))
 	l.wake.Notify()
 }
 
 func (l *Loop) run(ctx context.Context) {
-	defer close(l.done)
 	for ctx.Err() == nil {
 		wait := l.round(ctx)
 		if wait != 0 && !l.pause(ctx, wait) {
