@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"time"
 
 	"sluice/broker/delayed"
 	"sluice/broker/node/listener"
@@ -12,6 +13,8 @@ import (
 // apply applies a metadata delta. Settings go first because the other components read them, and services
 // last because they use the others.
 func (n *Node) apply(d *metadata.Delta) {
+	n.applyingSince.Store(new(time.Now()))
+	defer n.applyingSince.Store(nil)
 	n.applied.Lock()
 	defer n.applied.Unlock()
 	n.applied.image = d.Next

@@ -87,6 +87,9 @@ func (n *Node) watchedCluster() (c diskwatch.Cluster) {
 	if n.hasStarted.Load() && n.role != nil {
 		c.Image = n.controller.Image()
 		c.MinInSync = func(topic string) int { return n.settings.ReplicaTopic(topic).MinInSyncReplicas }
+		if since := n.applyingSince.Load(); since != nil {
+			c.ApplyingMs = time.Since(*since).Milliseconds()
+		}
 	}
 	return c
 }

@@ -115,6 +115,7 @@ type Node struct {
 		image    *metadata.Image
 		replicas int64 // that image assigns to this broker
 	}
+	applyingSince atomic.Pointer[time.Time] // nil unless apply is running
 }
 
 // New returns a node that has not started, and holds no resource.

@@ -234,6 +234,30 @@ func TestSickDisk_Layouts(t *testing.T) {
 			end()
 			c.awaitReturn(2)
 		},
+		"a stalled directory that blocks the metadata of a broker that only yields": func(t *testing.T) {
+			c := startSick(t, 3, 3, "log.dirs=/data,/more")
+			c.CreateAssigned("single", [][]int32{{2}}) // in /data
+			c.spread()
+			work := c.BeginWork()
+			end := c.inject(stall("/more", 2))
+			c.write("t", 3)() // hangs with the lock of a replica
+			c.Eventually("the node has left", func() bool { return c.Node(2).Ready() != nil })
+			c.Audit(work)
+			end()
+			c.awaitReturn(2)
+			c.write("single", 1)()
+		},
+		"a broker without replicas": func(t *testing.T) {
+			c := startSick(t, 3, 3)
+			node := c.controller()%3 + 1
+			end := c.inject(stall("/", node))
+			c.Must(kadm.NewClient(c.ClientOf(node%3 + 1)).AlterBrokerConfigs(c.Context(), []kadm.AlterConfig{{Name: "log.retention.ms", Value: new("1000000")}}))
+			c.Eventually("the node has left", func() bool { return c.Node(node).Ready() != nil })
+			end()
+			c.Eventually("the node is back", func() bool { return c.Node(node).Ready() == nil })
+			c.spread()
+			c.write("t", 3)()
+		},
 		"a broker that does not vote": func(t *testing.T) {
 			c := startSick(t, 3, 1)
 			c.spread()

@@ -10,9 +10,10 @@
 //  2. A node acts only if others are known to be good: each of their directories has just completed a
 //     sync within T/8, and none has been troubled for T. An idle node probes when another is troubled.
 //     So nodes on one volume all stay, and so does a single node.
-//  3. The active controller resigns if its metadata directory is stalled or slow.
+//  3. The active controller resigns if its metadata directory is stalled or slow, or if another stalled
+//     directory blocks it: it has been applying one change of the metadata for T/2.
 //  4. A broker has itself fenced. If that would stop a partition that it can still serve, it only yields
-//     the partitions that can do without it.
+//     the partitions that can do without it, for as long as it can follow the metadata.
 //  5. It returns after 5 T without trouble. That time doubles with each relapse.
 //
 // A Watch is a deterministic core. It is not safe for concurrent use.
@@ -103,16 +104,24 @@ func (w *Watch) Tick(samples []Sample, c Cluster, nowMs int64) Decision {
 			d.Probe = append(d.Probe, i)
 		}
 		d.Idle = d.Idle && !samples[i].Running && !samples[i].Synced
-		d.Resign = d.Resign || dir.Metadata && dir.condition >= Slow && w.hasQuorum(c.Voters, false, nowMs)
+		delaysMetadata := dir.Metadata && dir.condition >= Slow || w.blocksApply(dir, c)
+		d.Resign = d.Resign || delaysMetadata && w.hasQuorum(c.Voters, false, nowMs)
 	}
 	return d
 }
 
+// blocksApply reports whether applying the metadata seems to wait for a directory. It does so to create or
+// delete a log there, and for the lock of a replica whose write hangs.
+func (w *Watch) blocksApply(d *directory, c Cluster) bool {
+	return d.condition == Stalled && c.ApplyingMs >= w.limits.troubledMs
+}
+
 func (w *Watch) decide(c Cluster, nowMs int64) {
-	worst, troubledMs, stalledMs, metadataStalled := Fine, int64(never), int64(never), false
+	worst, troubledMs, stalledMs, metadataStalled, applyBlocked := Fine, int64(never), int64(never), false, false
 	for _, d := range w.dirs {
 		worst, troubledMs, stalledMs = max(worst, d.condition), max(troubledMs, d.troubledMs), max(stalledMs, d.stalledMs)
 		metadataStalled = metadataStalled || d.Metadata && d.condition == Stalled
+		applyBlocked = applyBlocked || w.blocksApply(&d, c)
 	}
 	good := func(id metadata.BrokerID) bool { return w.peers.good(id, nowMs-w.limits.reportMs) }
 	switch {
@@ -135,7 +144,7 @@ func (w *Watch) decide(c Cluster, nowMs int64) {
 			w.beginHold(nowMs)
 		}
 		w.stance = Leave
-		if s.needed && !metadataStalled { // without its metadata, a broker cannot follow single partitions
+		if s.needed && !metadataStalled && !applyBlocked { // without its metadata, a broker cannot follow single partitions
 			w.stance = Yield
 		}
 	}

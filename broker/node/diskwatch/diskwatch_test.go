@@ -246,7 +246,6 @@ func TestWatch_StaysUnlessOthersCanTakeOver(t *testing.T) {
 		"it is the only voter":         func(w *world) { w.cluster.Voters = []metadata.BrokerID{1} },
 		"the ISR is at its minimum":    func(w *world) { w.cluster.Image = imageOf(t, 0, []int32{1, 2}) },
 		"it has the only replica":      func(w *world) { w.cluster.Image = imageOf(t, 0, []int32{1}) },
-		"it is in no ISR":              func(w *world) { w.cluster.Image = imageOf(t, 0, []int32{2, 3}) },
 		"it is no broker":              func(w *world) { w.cluster.Image = nil },
 		"another disk has stalled":     func(w *world) { w.disk = during(1000, 60_000, 1<<30, 1, 2) },
 		"the directory is offline":     func(w *world) { w.nodes[1].samples[0].Offline = true },
@@ -257,6 +256,32 @@ func TestWatch_StaysUnlessOthersCanTakeOver(t *testing.T) {
 			change(w)
 			w.run(20_000).expect(t, "[] [] []")
 		})
+	}
+}
+
+// With its metadata log stalled, a broker does not see the ISRs that it has joined or the topics that it has got.
+func TestWatch_BrokerInNoISR(t *testing.T) {
+	for _, isrs := range [][][]int32{nil, {{2, 3}}} {
+		for want, stalled := range map[string][]metadata.BrokerID{"[leave] [] []": {1}, "[] [] []": {1, 2, 3}} {
+			w := newWorld(t, 1, during(1000, 60_000, 1<<30, stalled...), 7, 8, 9)
+			w.cluster.Image = imageOf(t, 0, isrs...)
+			w.run(20_000).expect(t, want)
+		}
+	}
+}
+
+func TestWatch_YieldingBrokerLeavesIfItCannotApplyMetadata(t *testing.T) {
+	for tookMs, want := range map[int64]string{1 << 30: "[yield leave] [] []", 800: "[yield] [] []"} {
+		w := newWorld(t, 1, during(1000, 60_000, tookMs, 1), 1, 2, 3)
+		w.cluster.Image = imageOf(t, 1, all, []int32{1})
+		w.nodes[1].dirs[0].Metadata, w.nodes[1].dirs[1].Metadata = false, true
+		w.cluster.ApplyingMs = timeoutMs/2 - 1
+		w.run(10_000).expect(t, "[yield] [] []")
+		w.cluster.ApplyingMs++
+		w.run(20_000).expect(t, want)
+		if resigned := w.nodes[1].resigned; resigned != (tookMs > timeoutMs) {
+			t.Errorf("with syncs of %d ms, it resigns: %v", tookMs, resigned)
+		}
 	}
 }
 

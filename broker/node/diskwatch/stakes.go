@@ -15,11 +15,16 @@ type Cluster struct {
 	Image *metadata.Image
 	// MinInSync returns a topic's min.insync.replicas, or isr.Unset.
 	MinInSync func(topic string) int
+	// ApplyingMs is for how long the node has been applying one change of the metadata, or 0.
+	ApplyingMs int64
 }
 
 // stakes are what a broker's partitions would win and lose without it.
 type stakes struct {
-	replaceable bool // it is in the ISR of a partition that other replicas could write to
+	// replaceable means that other replicas could write to one of its partitions, or that it has none and
+	// another broker could take the next. Its own place in the ISRs is no measure: with a stalled metadata
+	// log, it does not see that it has joined one.
+	replaceable bool
 	needed      bool // a partition cannot be written without it, and its directory is not stalled
 }
 
@@ -30,8 +35,11 @@ func (w *Watch) stakes(c Cluster, able func(metadata.BrokerID) bool) (s stakes) 
 	}
 	others := map[metadata.BrokerID]bool{}
 	for _, id := range c.Image.ActiveBrokers() {
-		others[id] = id != w.id && able(id)
+		if id != w.id && able(id) {
+			others[id] = true
+		}
 	}
+	hasReplica := false
 	for t := range c.Image.Topics() {
 		configured := c.MinInSync(t.Name)
 		for i := range t.Partitions {
@@ -40,6 +48,7 @@ func (w *Watch) stakes(c Cluster, able func(metadata.BrokerID) bool) (s stakes) 
 			if at < 0 {
 				continue
 			}
+			hasReplica = true
 			inSync := 0
 			for _, id := range p.ISR {
 				if others[id] {
@@ -47,13 +56,13 @@ func (w *Watch) stakes(c Cluster, able func(metadata.BrokerID) bool) (s stakes) 
 				}
 			}
 			if inSync >= c.Image.Minimum(p, configured) {
-				// A broker that has yielded is in few ISRs, and must still leave when its disk stalls.
-				s.replaceable = s.replaceable || slices.Contains(p.ISR, w.id) || w.stance == Yield
+				s.replaceable = true
 			} else if !w.isStalled(p.Directories[at]) {
 				s.needed = true
 			}
 		}
 	}
+	s.replaceable = s.replaceable || !hasReplica && len(others) > 0
 	return s
 }
 
