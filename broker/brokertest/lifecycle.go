@@ -248,5 +248,8 @@ const noNode = -1
 // the test control, the isolation outlasts the node, and applies while it starts.
 func (s *Separate) SetIsolated(id int32, isolated bool) { s.links.SetIsolated(id, isolated) }
 
+// SetLinkBroken cuts or restores only the connections between two nodes.
+func (s *Separate) SetLinkBroken(a, b int32, broken bool) { s.links.SetBroken(a, b, broken) }
+
 // Isolated reports whether a node is cut off.
 func (s *Separate) Isolated(id int32) bool { return s.links.Isolated(id) }

@@ -121,3 +121,81 @@ func TestProposeWithoutSlow_KeepsTheMinimumAndOneProposal(t *testing.T) {
 		t.Errorf("it proposes %+v and %+v, and has committed %d records before the decision", first, second, r.HighWatermark())
 	}
 }
+
+const silenceMs = 2500
+
+// witness lets broker 2 fetch after each of the pauses, and reports whether all records are then committed.
+func (r *trio) witness(pausesMs ...int64) bool {
+	for _, ms := range pausesMs {
+		r.nowMs += ms
+		r.fetch(2)
+		if r.HeldBySilent(2, r.end, silenceMs, r.nowMs, slowLagMs) {
+			r.decide(r.ProposeWithoutSlow(r.HighWatermark()+1, slowMinimum, r.nowMs, slowLagMs, 1))
+		}
+	}
+	return r.HighWatermark() == r.end
+}
+
+func TestSilentFollower_LeavesAndReturns(t *testing.T) {
+	r := newTrio(t)
+	r.witness(500, 500, 500, 500, 500, 500) // its silence holds up nothing yet
+	r.end++
+	if r.witness(500, 500, 500, 500, 500) || !r.witness(500) || r.InSync(3) {
+		t.Fatalf("high watermark %d of %d, with the ISR %v", r.HighWatermark(), r.end, r.Registration().ISR)
+	}
+	r.fetch(3)
+	r.end++
+	if r.witness(500, 500) || !r.InSync(3) {
+		t.Error("it does not return, or its earlier silence still counts")
+	}
+}
+
+func TestSilentFollower_InnocentOnesStay(t *testing.T) {
+	for name, play := range map[string]func(*trio){
+		"a slow disk or link lets it fetch only every 2 s, and it lags": func(r *trio) {
+			for range 10 {
+				r.witness(500, 500, 500, 500)
+				r.fetchAt(3, 0, AnyBrokerEpoch)
+			}
+		},
+		"the leader was paused": func(r *trio) { r.witness(0, 20_000, 500) },
+		"the leader's own disk holds the record up": func(r *trio) {
+			for range 20 {
+				r.nowMs += 500
+				r.fetch(2)
+				if r.HeldBySilent(2, r.end-1, silenceMs, r.nowMs, slowLagMs) {
+					r.decide(r.withoutSlow())
+				}
+			}
+		},
+		"the other follower lacks the record too": func(r *trio) {
+			for range 20 {
+				r.nowMs += 500
+				r.fetchAt(2, 0, AnyBrokerEpoch)
+				r.HeldBySilent(2, r.end, silenceMs, r.nowMs, slowLagMs)
+			}
+			r.witness(500)
+		},
+	} {
+		r := newTrio(t)
+		r.end++
+		play(r)
+		if !r.InSync(3) {
+			t.Errorf("%s: it is removed", name)
+		}
+	}
+}
+
+// A follower that is down must not count as slow, or a second restart would keep it out of the ISR.
+func TestSilentFollower_OnlyAnAwaitedOneCounts(t *testing.T) {
+	r := newTrio(t)
+	r.write()
+	r.fetchAt(3, 0, AnyBrokerEpoch)
+	r.highWatermark = 0
+	for range 20 {
+		r.nowMs += 500
+		if r.HeldBySilent(2, r.end, silenceMs, r.nowMs, slowLagMs) {
+			t.Fatal("a follower outside the ISR is blamed")
+		}
+	}
+}

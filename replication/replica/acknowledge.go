@@ -81,16 +81,30 @@ func (r *Replica) EnoughHave(appended partition.AppendResult) bool {
 // RemoveSlowFollowers has the controller remove the followers that lack a synced append from the ISR,
 // if EnoughHave it. It does not wait, and does nothing while another change of the ISR is pending.
 func (r *Replica) RemoveSlowFollowers(appended partition.AppendResult) {
-	s, config := r.set, r.config.Load()
 	r.writer.Lock()
-	state := r.writer.state
-	p := state.ProposeWithoutSlow(appended.LastOffset+1, config.MinInSyncReplicas, s.LagClockMs(), s.lagTimeMaxMs.Load(), s.brokerEpoch())
-	if p != nil {
-		r.logger().Info("shrinking ISR: followers delay a write with acks=1",
-			zap.Any("isr", state.Registration().ISR), zap.Any("proposed_isr", p.ISR), zap.Int64("offset", appended.LastOffset))
-	}
-	r.advanceLocked(config, s.options.NowMs()) // it may have waited for a follower outside the ISR
+	p := r.proposeWithoutSlowLocked(appended.LastOffset, "shrinking ISR: followers delay a write with acks=1")
+	r.advanceLocked(r.config.Load(), r.set.options.NowMs()) // it may have waited for a follower outside the ISR
 	r.writer.Unlock()
 	r.propose(p)
 	r.changed()
+}
+
+// proposeWithoutSilentLocked follows a fetch by witness. It needs no timer, because the witness goes on
+// fetching a partition whose high watermark is behind it.
+func (r *Replica) proposeWithoutSilentLocked(witness partition.BrokerID, nowMs int64) *partition.Proposal {
+	state, limitMs := r.writer.state, r.set.silenceMaxMs.Load()
+	if limitMs == 0 || !state.HeldBySilent(witness, r.log().Synced(), limitMs, nowMs, r.set.lagTimeMaxMs.Load()) {
+		return nil
+	}
+	return r.proposeWithoutSlowLocked(state.HighWatermark(), "shrinking ISR: a follower has stopped fetching, and writes wait for it")
+}
+
+// proposeWithoutSlowLocked gives up on the followers that lack the record at offset.
+func (r *Replica) proposeWithoutSlowLocked(offset int64, message string) *partition.Proposal {
+	s, state := r.set, r.writer.state
+	p := state.ProposeWithoutSlow(offset+1, r.config.Load().MinInSyncReplicas, s.LagClockMs(), s.lagTimeMaxMs.Load(), s.brokerEpoch())
+	if p != nil {
+		r.logger().Info(message, zap.Any("isr", state.Registration().ISR), zap.Any("proposed_isr", p.ISR), zap.Int64("offset", offset))
+	}
+	return p
 }

@@ -85,6 +85,7 @@ func (n *node) newBroker() *broker {
 		FlushStartOffsetCheckpointIntervalMs: 900, RetentionCheckIntervalMs: 3000, FileDeleteDelayMs: 500, InitialTaskDelayMs: 100,
 		HighWatermarkCheckpointIntervalMs: 500, ProducerIDExpirationMs: 1 << 40, ProducerIDExpirationCheckIntervalMs: 5000,
 		LeaderThrottledRate: rate.Unlimited, FollowerThrottledRate: rate.Unlimited, MoveRate: rate.Unlimited, MoveBytes: 2000,
+		FollowerSilenceMaxMs: lagTimeMaxMs / 2,
 	}
 	if n.harm.tiered {
 		settings.RetentionCheckIntervalMs = 200

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"sluice/broker"
+	"sluice/broker/brokertest"
 )
 
 // The times are virtual. Each node is isolated in turn, so the active controller is among them.
@@ -105,4 +106,38 @@ func TestFailover_ClientsLeaveAnIsolatedNode(t *testing.T) {
 			l.Must(l.Controls.HealNode(l.Ctx, coordinator))
 		}
 	})
+}
+
+// Both nodes still reach the active controller, so neither is fenced.
+func TestFailover_BrokenLink(t *testing.T) {
+	t.Parallel()
+	for timeoutMs, want := range map[string][2]time.Duration{"2000": {2 * time.Second, 4 * time.Second}, "0": {30 * time.Second, time.Minute}} {
+		t.Run(timeoutMs, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := brokertest.NewOnDisks(t, brokertest.NewDisks(3), 3)
+				c.Configure(map[string]string{"sluice.failover.timeout.ms": timeoutMs})
+				c.StartNodes()
+				active := int32(c.Internals(1).Image().ControllerID())
+				a, b := active%3+1, (active+1)%3+1
+				c.CreateAssigned("t", [][]int32{{a, b, active}})
+				client := c.Client()
+				c.WriteKeys(client, "t", "before")
+				work := c.BeginWork()
+
+				c.SetLinkBroken(a, b, true)
+				began := time.Now()
+				c.Must(client.ProduceSync(context.Background(), &kgo.Record{Topic: "t"}).FirstErr())
+				if waited := time.Since(began); waited < want[0] || waited > want[1] {
+					t.Errorf("acknowledged after %v", waited)
+				}
+
+				c.SetLinkBroken(a, b, false)
+				c.Eventually("the follower is back", func() bool {
+					topic, _ := c.Internals(active).Image().Topic("t")
+					return len(topic.Partitions[0].ISR) == 3
+				})
+				c.Audit(work)
+			})
+		})
+	}
 }

@@ -251,7 +251,7 @@ func TestSickDisk_Layouts(t *testing.T) {
 			c := startSick(t, 3, 3)
 			node := c.controller()%3 + 1
 			end := c.inject(stall("/", node))
-			c.Must(kadm.NewClient(c.ClientOf(node%3 + 1)).AlterBrokerConfigs(c.Context(), []kadm.AlterConfig{{Name: "log.retention.ms", Value: new("1000000")}}))
+			c.Must(kadm.NewClient(c.ClientOf(node%3+1)).AlterBrokerConfigs(c.Context(), []kadm.AlterConfig{{Name: "log.retention.ms", Value: new("1000000")}}))
 			c.Eventually("the node has left", func() bool { return c.Node(node).Ready() != nil })
 			end()
 			c.Eventually("the node is back", func() bool { return c.Node(node).Ready() == nil })
