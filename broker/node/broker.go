@@ -95,6 +95,9 @@ func (n *Node) openBroker(ctx, background context.Context, quorum inspect.Quorum
 			a.Registered(ctx)
 		}
 	}
+	if n.pulses != nil {
+		n.pulses.Hurry() // until the voters have a pulse with the new epoch, only its session could fence the broker
+	}
 	n.authorizer.Load(n.currentACLs)
 	// Open the logs only now that the metadata includes this broker's registration. With older
 	// metadata, newer partitions on disk would be marked as strays.

@@ -141,3 +141,23 @@ func TestFailover_BrokenLink(t *testing.T) {
 		})
 	}
 }
+
+// The node is cut off before its first regular pulse with the new broker epoch.
+func TestFailover_JustAfterAStart(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := brokertest.NewOnDisks(t, brokertest.NewDisks(3), 3)
+		c.StartNodes()
+		active := int32(c.Internals(1).Image().ControllerID())
+		node := active%3 + 1
+		c.StopNode(node)
+		c.StartNodes(node)
+		synctest.Wait()
+		c.SetIsolated(node, true)
+		time.Sleep(3 * time.Second)
+		if brokers := c.Internals(active).Image().ActiveBrokers(); len(brokers) != 2 {
+			t.Errorf("the brokers %v are unfenced", brokers)
+		}
+		c.SetIsolated(node, false)
+	})
+}
