@@ -67,6 +67,7 @@ func TestShareGroups_ResetFencesALeaderWithTheOldState(t *testing.T) {
 		q.produce(q.Kafka, 10)
 		q.resetTo(4)
 		q.fetch("a", 2, "4-5x1")
+		synctest.Wait() // a reset that overtakes the fetch's save closes the partition, which has other errors
 		q.resetTo(0)
 		q.fetch("a", 0, "NOT_LEADER_FOR_PARTITION", acked(4, 5, delivery.Accept))
 		q.closeSession("a")
