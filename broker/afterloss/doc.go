@@ -68,7 +68,8 @@
 // A client may commit any number, so the two repairs of offsets also need a possible loss. The
 // controller knows of an unclean election, and marks the partition until its leader has reported
 // (KIP-704). Only the replica knows of the other events, from package lastrun. So unlike Kafka's, the
-// controller does not mark the return of the last leader.
+// controller does not mark the return of the last leader. Verification may have been off at a write, so
+// a missing one counts as evidence only after a possible loss in the transaction log.
 //
 // # Repairs
 //
@@ -91,6 +92,8 @@
 //   - A repeated commit can include the next transaction in a partition whose start the coordinator has
 //     not stored: without partition verification, after a change of coordinator during the transaction,
 //     and beyond about 1,000 partitions.
+//   - A missing verification goes unnoticed in a partition that stays offline until the coordinator has
+//     restarted or moved again after the loss.
 //
 // librdkafka commits its old position until it has delivered a new record. The coordinator recognizes
 // that position by its leader epoch, and stores the end of the surviving log instead:

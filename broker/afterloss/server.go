@@ -49,6 +49,10 @@ func (s Server) checkProducers(m *txn.Machine, _ int64, highest highestEpochs) (
 	if !s.LostTransactions() {
 		for i := range found {
 			found[i].Restored = false // or every restart would warn of the commits that it has interrupted
+			// These lack the partitions that were written while verification was off, so without a loss
+			// they could only fence a healthy producer.
+			found[i].Verified = nil
+			found[i].Reopened = nil
 		}
 	}
 	if fenced := len(effects.Records); fenced > 0 {

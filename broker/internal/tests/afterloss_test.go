@@ -375,6 +375,34 @@ func TestAfterLoss_NoFalseAlarm(t *testing.T) {
 	}
 }
 
+// The coordinator has no record of the writes that a leader has accepted without asking it.
+func TestAfterLoss_TurningVerificationOnFencesNobody(t *testing.T) {
+	t.Parallel()
+	for name, replaced := range map[string]bool{"a producer from before the restart": false, "its successor": true} {
+		t.Run(name, func(t *testing.T) {
+			runLossy(t, 3, func(c lossy) {
+				const verification = "transaction.partition.verification.enable"
+				c.Set(kmsg.ConfigResourceTypeBroker, "", verification, "false")
+				producer := c.producer("a", 1)
+				c.Must(c.transact(producer, "before", kgo.TryCommit))
+				for _, id := range c.IDs() {
+					c.StopNode(id)
+					c.StartNodes(id)
+				}
+				if replaced {
+					producer = c.producer("a", 1)
+				}
+				c.Must(c.begin(producer, "unverified"))
+				c.Set(kmsg.ConfigResourceTypeBroker, "", verification, "true")
+				c.moveLeader("t")
+				c.Must(producer.EndTransaction(c.Context(), kgo.TryCommit))
+				c.Must(c.transact(producer, "after", kgo.TryCommit))
+				c.wantCommitted("before unverified after")
+			})
+		})
+	}
+}
+
 // An application may commit any number.
 func TestAfterLoss_ACleanRestartDoubtsNoOffset(t *testing.T) {
 	runLossy(t, 1, func(c lossy) {
