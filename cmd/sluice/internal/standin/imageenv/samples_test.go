@@ -9,8 +9,8 @@ import (
 	"testing/fstest"
 
 	"sluice/broker/config"
-	"sluice/protocol/ext/owntopic"
 	"sluice/internal/properties"
+	"sluice/protocol/ext/owntopic"
 )
 
 func sample(t *testing.T, name string) string {
