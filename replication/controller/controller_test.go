@@ -47,6 +47,9 @@ func seeded(seed uint64) io.Reader {
 type anything struct{}
 
 func (anything) ValidateTopicConfigs(map[string]string) error                 { return nil }
+func (anything) ValidateTopicChange(_, _ map[string]string) error             { return nil }
+func (anything) OfOtherRelease(_, _ string) bool                              { return false }
+func (anything) ValidateMirrors(map[string]string) error                      { return nil }
 func (anything) ValidateGroupConfigs(map[string]string) error                 { return nil }
 func (anything) ValidateClientMetricsConfigs(string, map[string]string) error { return nil }
 func (anything) ListConfig(metadata.ResourceType, string) (bool, string)      { return false, "" }

@@ -24,6 +24,12 @@ type ConfigResource struct {
 type ConfigValidator interface {
 	// ValidateTopicConfigs checks the overrides of one topic.
 	ValidateTopicConfigs(configs map[string]string) error
+	// ValidateTopicChange checks the step from a topic's present overrides to valid new ones.
+	ValidateTopicChange(before, after map[string]string) error
+	// OfOtherRelease reports whether only another release of Kafka accepts a topic config.
+	OfOtherRelease(name, value string) bool
+	// ValidateMirrors checks the mirrors in the cluster's configs.
+	ValidateMirrors(configs map[string]string) error
 	// ValidateGroupConfigs checks the configs of one group.
 	ValidateGroupConfigs(configs map[string]string) error
 	// ValidateClientMetricsConfigs checks one client metrics subscription.

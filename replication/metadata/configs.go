@@ -159,8 +159,8 @@ func (m *Machine) validateConfigs(r ConfigResource, configs map[string]string) *
 			return &Error{kerr.PolicyViolation.Code, unsafe.Error()}
 		}
 		err = m.settings.Configs.ValidateTopicConfigs(m.withoutKept(m.next.configsOf(r), configs))
-		if changes, ok := m.settings.Configs.(topicChangeValidator); ok && err == nil {
-			err = changes.ValidateTopicChange(m.next.configsOf(r), configs)
+		if err == nil {
+			err = m.settings.Configs.ValidateTopicChange(m.next.configsOf(r), configs)
 		}
 	case BrokerResource:
 		// The forwarding broker has validated the keys and values.
@@ -178,28 +178,13 @@ func (m *Machine) validateConfigs(r ConfigResource, configs map[string]string) *
 	return invalidConfig(err)
 }
 
-// topicChangeValidator is a ConfigValidator that also judges the step from a topic's present overrides.
-type topicChangeValidator interface {
-	ValidateTopicChange(before, after map[string]string) error
-}
-
-// releaseValidator is a ConfigValidator that knows the topic configs of other releases of Kafka.
-type releaseValidator interface {
-	OfOtherRelease(name, value string) bool
-}
-
-func (m *Machine) ofOtherRelease(name, value string) bool {
-	releases, ok := m.settings.Configs.(releaseValidator)
-	return ok && releases.OfOtherRelease(name, value)
-}
-
 // withoutKept leaves out the unchanged overrides that only another release accepts. They would make the
 // topic refuse every other change.
 func (m *Machine) withoutKept(before, after map[string]string) map[string]string {
 	checked := maps.Clone(after)
 	maps.DeleteFunc(checked, func(name, value string) bool {
 		stored, had := before[name]
-		return had && stored == value && m.ofOtherRelease(name, value)
+		return had && stored == value && m.settings.Configs.OfOtherRelease(name, value)
 	})
 	return checked
 }

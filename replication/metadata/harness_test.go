@@ -209,6 +209,10 @@ func (stubConfigs) ValidateTopicConfigs(configs map[string]string) error {
 	return nil
 }
 
+func (stubConfigs) ValidateTopicChange(_, _ map[string]string) error { return nil }
+func (stubConfigs) OfOtherRelease(_, _ string) bool                  { return false }
+func (stubConfigs) ValidateMirrors(map[string]string) error          { return nil }
+
 func (stubConfigs) ValidateGroupConfigs(configs map[string]string) error {
 	if _, found := configs["unknown"]; found {
 		return fmt.Errorf("Unknown group config name: unknown")

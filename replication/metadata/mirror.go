@@ -123,11 +123,6 @@ func (s *state) CheckMirrorSupport() *Error {
 	return nil
 }
 
-// mirrorValidator is a ConfigValidator that also judges the mirrors in a cluster's configs.
-type mirrorValidator interface {
-	ValidateMirrors(configs map[string]string) error
-}
-
 // checkMirrorEdits judges a client's change of a resource's configs from before to after.
 func (m *Machine) checkMirrorEdits(r ConfigResource, edits []configEdit, before, after map[string]string) *Error {
 	if r.Type == TopicResource && before[mirror.MarkKey] != after[mirror.MarkKey] {
@@ -152,10 +147,7 @@ func (m *Machine) checkMirrorEdits(r ConfigResource, edits []configEdit, before,
 			return rejected
 		}
 	}
-	if validator, ok := m.settings.Configs.(mirrorValidator); ok {
-		return invalidConfig(validator.ValidateMirrors(after))
-	}
-	return nil
+	return invalidConfig(m.settings.Configs.ValidateMirrors(after))
 }
 
 // keptForMirrors reports whether AlterConfigs leaves a config that the request omits. Its callers can

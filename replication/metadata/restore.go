@@ -45,7 +45,7 @@ func RestoreTopic(in kmsg.CreateTopicsRequestTopic, id uuid.UUID, leaderEpoch in
 		checked.Configs = nil
 		var kept []logrecord.ClusterRecord
 		for _, c := range in.Configs {
-			if c.Value != nil && m.ofOtherRelease(c.Name, *c.Value) {
+			if c.Value != nil && m.settings.Configs.OfOtherRelease(c.Name, *c.Value) {
 				kept = append(kept, &logrecord.ConfigRecord{ResourceType: int8(TopicResource), ResourceName: in.Topic, Name: c.Name, Value: c.Value})
 			} else {
 				checked.Configs = append(checked.Configs, c)

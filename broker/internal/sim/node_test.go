@@ -527,6 +527,9 @@ func (t tracer) Sync() error { return nil }
 type noConfigs struct{}
 
 func (noConfigs) ValidateTopicConfigs(map[string]string) error                 { return nil }
+func (noConfigs) ValidateTopicChange(_, _ map[string]string) error             { return nil }
+func (noConfigs) OfOtherRelease(_, _ string) bool                              { return false }
+func (noConfigs) ValidateMirrors(map[string]string) error                      { return nil }
 func (noConfigs) ValidateGroupConfigs(map[string]string) error                 { return nil }
 func (noConfigs) ValidateClientMetricsConfigs(string, map[string]string) error { return nil }
 func (noConfigs) ListConfig(metadata.ResourceType, string) (bool, string)      { return false, "" }
