@@ -119,7 +119,7 @@ func (c *Client) deletableGroups(ctx context.Context, name string, configs map[s
 	if err := add(name, shares[name].AuthorizedOperations, cmp.Or(err, shares[name].Err)); err != nil {
 		return nil, err
 	}
-	// The write checks this too, but a preview has none, and release 0.6 would delete the topics first.
+	// The write checks this too, but a preview has none.
 	if len(groups) > 0 && !allows(shares[name].AuthorizedOperations, kadm.OpAlterConfigs) {
 		return nil, refusal("configure group "+name, kerr.GroupAuthorizationFailed, nil)
 	}

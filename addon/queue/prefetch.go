@@ -101,7 +101,6 @@ func (p *prefetched) readGroups(ctx context.Context, c *Client, names []string) 
 		return
 	}
 	for _, g := range response.Groups {
-		// Release 0.4 inspects a queue only if the request names no other, so its partitions fail here.
 		partitions := partitionsOf(g, true)
 		if g.ErrorCode == 0 && !slices.ContainsFunc(partitions, func(p Partition) bool { return p.err != nil }) {
 			p.partitions[g.GroupID] = partitions

@@ -8,7 +8,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -174,13 +173,6 @@ func (c *Client) locate(ctx context.Context, topic string, atEnd bool) (*positio
 }
 
 func (c *Client) startAt(ctx context.Context, name string, from *position) error {
-	if !from.Reset { // a coordinator of release 0.6 takes every start for a reset
-		g, err := c.describeOffsets(ctx, name, nil)
-		isTopic := func(t kmsg.DescribeShareGroupOffsetsResponseGroupTopic) bool { return t.TopicID == from.TopicID }
-		if err != nil || slices.ContainsFunc(g.Topics, isTopic) {
-			return err
-		}
-	}
 	request := offsetsRequest(name, from.offsets)
 	for i := range request.Topics {
 		queuewire.Put(&request.Topics[i].UnknownTags, from.Start)

@@ -145,7 +145,7 @@ func TestTransactions_SilenceIsNoDenial(t *testing.T) {
 	}{
 		"an unreachable coordinator":    {answers(result[losswire.Producer]{}, errors.New("refused")), true},
 		"one that is loading":           {answers(result[losswire.Producer]{Partial: true}, nil), true},
-		"Kafka or release 0.8":          {answers(result[losswire.Producer]{}, kerr.UnsupportedVersion), false},
+		"Kafka":                         {answers(result[losswire.Producer]{}, kerr.UnsupportedVersion), false},
 		"one that refuses this broker":  {answers(result[losswire.Producer]{}, kerr.ClusterAuthorizationFailed), false},
 		"a silent one beside the right": {answers(result[losswire.Producer]{Found: live.Found, Partial: true}, nil), false},
 	} {

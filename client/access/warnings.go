@@ -40,8 +40,8 @@ func brokersWhere(ctx context.Context, cl *kgo.Client, test func(configs map[str
 	return found
 }
 
-// nodesLogInAs reports whether a live broker says that it logs in to other nodes as the user. Kafka and
-// release 0.8 have no such report.
+// nodesLogInAs reports whether a live broker says that it logs in to other nodes as the user. Kafka has
+// no such report.
 func nodesLogInAs(ctx context.Context, cl *kgo.Client, user string) bool {
 	uses := func(configs map[string]string) bool { return slices.Contains(report.OfSCRAMLogins.In(configs), user) }
 	return len(brokersWhere(ctx, cl, uses, report.OfSCRAMLogins.Name())) > 0

@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// The batch is compressed and still exceeds max.message.bytes. Releases before 0.5 write no such batch
-// to __consumer_offsets, but they must load one after a roll-back.
+// The batch is compressed and still exceeds max.message.bytes. The earlier release must load it
+// from __consumer_offsets after a roll-back.
 func TestReleaseLoadsALargeCommit(t *testing.T) {
 	t.Parallel()
 	for _, r := range slices.DeleteFunc(releases(t), release.lacksServices) {

@@ -67,7 +67,7 @@ func start(nodes []*sluicetest.Process) {
 	}
 }
 
-// Only node 1 runs the current build. Nodes of release 0.4 cannot describe their logs, unless they lead.
+// Only node 1 runs the current build.
 func TestRecoverInAHalfUpgradedCluster(t *testing.T) {
 	t.Parallel()
 	losses := map[string]func(c *cluster){

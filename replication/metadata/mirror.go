@@ -55,11 +55,7 @@ func SwapMark(topic uuid.UUID, old, next mirror.Mark) Op {
 		if !exists {
 			return Result{}, reject(kerr.UnknownTopicOrPartition, "The topic does not exist.")
 		}
-		current := m.markOf(t)
-		if old.Cuts == "" && current != next { // a broker of release 0.5 cannot name them
-			current.Cuts = ""
-		}
-		switch current {
+		switch m.markOf(t) {
 		case next:
 			return Result{}, nil
 		case old:

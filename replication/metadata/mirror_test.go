@@ -8,7 +8,7 @@ import (
 	"sluice/replication/internal/btree"
 )
 
-func TestSwapMark_ServesABrokerThatKnowsNoCuts(t *testing.T) {
+func TestSwapMark_NeedsTheStoredCuts(t *testing.T) {
 	m := newCluster(t, 1, 1)
 	var topic *Topic
 	for only := range btree.Values(m.next.topics) {
@@ -18,7 +18,10 @@ func TestSwapMark_ServesABrokerThatKnowsNoCuts(t *testing.T) {
 	stored := known
 	stored.Cuts = "0:5:2"
 	m.Accept(Result{Records: []logrecord.ClusterRecord{markRecord(topic.Name, stored)}})
-	result, err := m.Plan(SwapMark(topic.ID, known, known.In(mirror.Sealing)), 0)
+	if _, err := m.Plan(SwapMark(topic.ID, known, known.In(mirror.Sealing)), 0); err == nil {
+		t.Error("a caller that has missed a rewind erases its cuts")
+	}
+	result, err := m.Plan(SwapMark(topic.ID, stored, stored.In(mirror.Sealing)), 0)
 	if err != nil || len(result.Records) != 1 {
 		t.Errorf("got %v, %v", result.Records, err)
 	}

@@ -65,7 +65,7 @@ type Report struct {
 	Schemas   int           `json:"schemaRecords"`
 	Losses    []string      `json:"losses"`
 	// LossDetails has one entry for each of Losses, in the same order. Only Add and Retract change either.
-	LossDetails []Loss `json:"lossDetails,omitempty" doc:"The losses as data. Release 0.8 sends none."`
+	LossDetails []Loss `json:"lossDetails,omitempty" doc:"The losses as data."`
 	// Failures are the parts that this cluster has not taken. Another run can bring them back.
 	Failures []string `json:"failures,omitempty"`
 

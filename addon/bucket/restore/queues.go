@@ -6,9 +6,7 @@ package restore
 import (
 	"cmp"
 	"context"
-	"slices"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
@@ -34,29 +32,15 @@ func (r *run) namesakeOffsets() map[string][]backup.Offset {
 
 // startQueue starts the queue with a topic's name, if there is one. It only logs a failure, because
 // run.groups tries again and reports it.
-func (r *run) startQueue(ctx context.Context, t *backup.Recoverable, offsets []backup.Offset, topicExisted bool) {
+func (r *run) startQueue(ctx context.Context, t *backup.Recoverable, offsets []backup.Offset) {
 	configs := r.Image().Configs(metadata.ConfigResource{Type: metadata.GroupResource, Name: t.Name})
 	if len(offsets) == 0 || r.Config().Queue(configs) == nil {
-		return
-	}
-	if topicExisted && !r.awaitsStart(ctx, t) { // a coordinator of release 0.6 would reset a queue that is in use
 		return
 	}
 	err := retryStep(ctx, func(ctx context.Context) error { return refuseIfActive(r.sendStart(ctx, t, offsets)) })
 	if err != nil {
 		r.Log.Warn("cannot restore a queue's offsets before its records", zap.String("queue", t.Name), zap.Error(err))
 	}
-}
-
-// awaitsStart reports whether an interrupted restore has left a topic without leaders, and its queue
-// without offsets.
-func (r *run) awaitsStart(ctx context.Context, t *backup.Recoverable) bool {
-	topic, exists := r.Image().TopicByID(t.ID)
-	if !exists || !slices.ContainsFunc(topic.Partitions, func(p metadata.Partition) bool { return p.Leader == metadata.NoBroker }) {
-		return false
-	}
-	live, err := readGroup(ctx, kadm.NewClient(r.kafka), backup.Group{Name: t.Name, Share: true})
-	return err == nil && len(live.Offsets) == 0
 }
 
 // sendStart keeps any offsets that the queue has in the topic.

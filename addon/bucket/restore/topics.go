@@ -71,8 +71,7 @@ func (r *run) topics(ctx context.Context) error {
 }
 
 func (r *run) topic(ctx context.Context, t *backup.Recoverable, queue []backup.Offset, slots topicSlots) error {
-	_, existed := r.Image().TopicByID(t.ID)
-	if existed {
+	if _, exists := r.Image().TopicByID(t.ID); exists {
 		if err := r.checkNotOverwritten(ctx, t); err != nil {
 			return err
 		}
@@ -80,7 +79,7 @@ func (r *run) topic(ctx context.Context, t *backup.Recoverable, queue []backup.O
 	if err := r.createTopic(ctx, t); err != nil {
 		return err
 	}
-	r.startQueue(ctx, t, queue, existed)
+	r.startQueue(ctx, t, queue)
 	free := slots.tiered
 	if len(t.Copies) > 0 {
 		free = slots.copied

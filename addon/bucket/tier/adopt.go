@@ -40,7 +40,7 @@ func (s *Service) adopt(ctx context.Context, segments []*catalog.Segment, states
 	}
 	unsettled := slices.DeleteFunc(slices.Clone(segments), remote.Settled)
 	for part := range slices.Chunk(unsettled, adoptedPerBatch) {
-		// A segment's records share a batch, or a leader of release 0.7 could take it for an abandoned upload.
+		// A segment's records share a batch, so that no reader sees it as an unfinished upload.
 		var records []logrecord.RemoteRecord
 		for _, c := range part {
 			adopted := *c

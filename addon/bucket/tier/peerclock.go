@@ -77,7 +77,7 @@ func (s *Service) compareClocks(others []metadata.BrokerID) {
 		ctx, cancel := s.withTimeout(s.ctx)
 		theirsMs, err := s.o.PeerTimeMs(ctx, id)
 		cancel()
-		if err == nil { // an earlier release does not tell
+		if err == nil { // Kafka does not tell
 			bases = append(bases, theirsMs-s.o.Clock.Elapsed().Milliseconds())
 		}
 	}

@@ -23,6 +23,6 @@ func TestAShorterRetentionIsForecastAndTakesEffect(t *testing.T) {
 		c.expect(0, `PUT configs?kind=topic&name=t {"key":"retention.ms","value":"3h"}`, 200)
 		c.expect(0, "PUT "+shorter+"}", 200)
 		c.expect(0, "GET configs?kind=topic&name=t", 200, `"key":"retention.ms","value":"3600000"`)
-		c.expect(0, "PUT "+shorter+`,"accept_loss":true}`, 200) // as for release 0.5
+		c.expect(0, "PUT "+shorter+`,"accept_loss":true}`, 200)
 	})
 }

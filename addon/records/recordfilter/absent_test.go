@@ -114,7 +114,7 @@ func TestNoFunctionFailsOnATombstone(t *testing.T) {
 	}
 }
 
-// The lengths are about the most that release 0.5 could afford, so these filters must not cost more.
+// If these filters cost more, records that they can read today would exceed the budget.
 func TestLongArraysFitTheBudget(t *testing.T) {
 	for text, length := range map[string]int{
 		`.value[].s | startswith("x")`: 21_600,

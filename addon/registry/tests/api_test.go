@@ -72,7 +72,7 @@ func TestHTTP_Limits(t *testing.T) {
 	})
 }
 
-// Release 0.4 serves these reads, on which a consumer that sends no subject depends.
+// A consumer that sends no subject depends on these reads.
 func TestReadByID_FindsTheOnlySchemaWithThatID(t *testing.T) {
 	t.Parallel()
 	runRegistry(t, 1, broker.Config{}, func(w *registryWorld) {

@@ -8,7 +8,7 @@ import (
 	"sluice/broker/brokertest"
 )
 
-// Amazon refuses these requests, but release 0.3 accepted them.
+// Amazon refuses these requests, but accepting them harms nothing.
 func TestHarmlessRequests_FailOnlyIfStrict(t *testing.T) {
 	t.Parallel()
 	for _, strict := range []bool{false, true} {

@@ -50,7 +50,7 @@ func (e *entry) isCutBy(write Request) bool {
 }
 
 // logTag is "SLE". It holds State.LogEpoch in the responses to Read and Summarize, and
-// Request.LostFrom in a Write. Kafka and release 0.8 ignore it.
+// Request.LostFrom in a Write. Kafka ignores it.
 const logTag = 0x534c45
 
 // PutLogEpoch adds a State.LogEpoch, unless it is nil, to a partition of a response.

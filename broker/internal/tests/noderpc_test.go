@@ -29,7 +29,7 @@ const (
 	interBrokerPort, controllerPort, clientPort = 9092, 9093, 9094
 
 	nodeID = "broker-2-test"
-	// A node does not offer the RPC to this client ID, so a Peer with it sees an older release.
+	// A node does not offer the RPC to this client ID, so a Peer with it takes the node for Kafka.
 	unofferedID = "test"
 )
 
@@ -146,17 +146,17 @@ func TestCall_FromAClientIsRefused(t *testing.T) {
 			}
 			for _, call := range calls[1:] {
 				if response, err := n.peer(interBrokerPort, unofferedID).Call(n.Context(), call.method, call.payload); err == nil {
-					n.Errorf("%s in the format of release 0.2: %q", call.method, response.Payload)
+					n.Errorf("%s as a plain request: %q", call.method, response.Payload)
 				}
 			}
 		}
 		expectRefusals()
 
-		n.register(3) // of release 0.3, which sends no proof
+		n.register(3) // like Kafka, which sends no proof
 		n.proof = noderpc.Proof{}
 		for _, call := range calls {
 			if _, err := n.peer(interBrokerPort, nodeID).Call(n.Context(), call.method, call.payload); err != nil {
-				n.Errorf("%s during an upgrade: %v", call.method, err)
+				n.Errorf("%s during a migration: %v", call.method, err)
 			}
 		}
 		n.exchange(clientPort, &kmsg.UnregisterBrokerRequest{BrokerID: 3})
@@ -164,7 +164,7 @@ func TestCall_FromAClientIsRefused(t *testing.T) {
 	})
 }
 
-// Outside a call, which is also how they go to an older peer, the same principal's requests are denied.
+// Outside a call, which is also how they go to Kafka, the same principal's requests are denied.
 func TestNodeAPIs_NeedNoTopicACLsOnlyInACall(t *testing.T) {
 	t.Parallel()
 	withRPCNode(t, "write", func(n rpcNode) {

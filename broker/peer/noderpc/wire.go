@@ -16,7 +16,7 @@ const Key kmsg.Key = 0x534c
 const Name = "NodeCall"
 
 // Request is a call. On the wire, the method (INT16) and the payload (BYTES) follow a request
-// header of version 1. The proof comes last, unless it is zero; release 0.3 ignores it.
+// header of version 1. The proof comes last, unless it is zero.
 type Request struct {
 	api
 	Method  Method

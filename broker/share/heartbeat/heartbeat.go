@@ -29,7 +29,7 @@ type query struct {
 type result struct{ AliveForMs int64 }
 
 // AliveFor returns how long a member still counts as alive without a further heartbeat. It returns 0 if
-// the coordinator does not answer, or runs Kafka or release 0.8.
+// the coordinator does not answer, or runs Kafka.
 func AliveFor(ctx context.Context, brokers backend.Peers, image *metadata.Image, groupID, member string) time.Duration {
 	t, exists := image.Topic(group.Topic)
 	if !exists {

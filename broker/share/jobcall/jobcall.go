@@ -77,7 +77,7 @@ type Change struct {
 	Lease
 	Finish  bool  `json:",omitempty"`
 	LeaseMs int64 `json:",omitempty"` // unless Finish, the time left from now on; 0 releases the record
-	// Undo, with a LeaseMs of 0, also takes back the delivery's count. Release 0.4 ignores it.
+	// Undo, with a LeaseMs of 0, also takes back the delivery's count.
 	Undo bool `json:",omitempty"`
 }
 

@@ -40,7 +40,7 @@ func SequenceFollows(a, b int32) bool {
 }
 
 // PositionsTag is "SLM", the tagged field for a list of positions in a request, a response or a
-// transaction's record. Kafka and release 0.8 ignore it.
+// transaction's record. Kafka ignores it.
 const PositionsTag = 0x534c4d
 
 // maxPositionsBytes has room for over a thousand positions. Without a limit, the record of a very wide

@@ -99,7 +99,7 @@ type Spec struct {
 	ACLs           bool  `json:"acls,omitempty"`
 	// ExcludeGroups are regular expressions for the groups whose offsets and settings stay as they are here.
 	ExcludeGroups []string `json:"excludeGroups,omitempty"`
-	// FollowPurges may be empty. A broker of release 0.5 ignores it, and acts as with AllPurges.
+	// FollowPurges may be empty.
 	FollowPurges Purges `json:"followPurges,omitempty"`
 	// Stage is no Goal, because a supervisor of an earlier release would apply that to the whole mirror.
 	Stage *Stage `json:"stage,omitempty"`

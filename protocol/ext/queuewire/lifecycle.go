@@ -1,7 +1,6 @@
 package queuewire
 
-// What creating, starting and deleting a queue add to Kafka's requests. Kafka and release 0.6 ignore
-// all of it.
+// What creating, starting and deleting a queue add to Kafka's requests. Kafka ignores all of it.
 
 import (
 	"maps"
@@ -51,7 +50,7 @@ type ConfigsIncluded struct{}
 
 // Start is set on the only topic of an AlterShareGroupOffsets request. The coordinator then leaves a
 // group that reads the topic as it is, and refuses one that is not a queue with GROUP_ID_NOT_FOUND.
-// Release 0.6 would take a field on the request itself for a Purge.
+// A field on the request itself would be taken for a Purge.
 type Start struct {
 	// TopicID is the topic that the offsets are from. A namesake gets UNKNOWN_TOPIC_ID.
 	TopicID [16]byte `json:"topicId"`
@@ -62,13 +61,12 @@ type Start struct {
 type NoTopics struct {
 	Hidden  bool `json:"hidden,omitempty"`  // it has some, but the caller may describe none of them
 	NoGroup bool `json:"noGroup,omitempty"` // no share group has the name
-	// Taken means that a group of another type has the name. Release 0.8 never sets it.
+	// Taken means that a group of another type has the name.
 	Taken bool `json:"taken,omitempty"`
 	// Emptied means that the group exists, and no start of it is unfinished. A queue's group is in that
-	// state once its topic has been deleted. Release 0.7 never sets it.
+	// state once its topic has been deleted.
 	Emptied bool `json:"emptied,omitempty"`
-	// Startable allows anybody to send a Start for the topic with the queue's name. A coordinator of
-	// release 0.6 never allows it, and would take each Start for a reset.
+	// Startable allows anybody to send a Start for the topic with the queue's name.
 	Startable bool `json:"startable,omitempty"`
 }
 

@@ -20,14 +20,13 @@ const (
 )
 
 // Expect is set on a config of an IncrementalAlterConfigs request. Unless the config has this value, the
-// controller refuses the resource with INVALID_UPDATE_VERSION. Kafka and release 0.3 ignore it.
+// controller refuses the resource with INVALID_UPDATE_VERSION. Kafka ignores it.
 type Expect struct {
 	Value []byte `json:"value"` // empty for a config that is not set
 }
 
 // AccessKey is set on a request about a delegation token by a caller with ALTER on the cluster. CreateDelegationToken
-// then makes one that expires at NeverMs, and ExpireDelegationToken takes that of any owner. Kafka and release 0.9
-// ignore it.
+// then makes one that expires at NeverMs, and ExpireDelegationToken takes that of any owner. Kafka ignores it.
 type AccessKey struct{}
 
 // NeverMs is the expiry of an access key.

@@ -43,7 +43,7 @@ type Inspect struct {
 type Purge struct{}
 
 // Using is set on a ListGroups request. It lets the broker leave out the groups that neither read one of
-// the topics nor write dead letters to it. Kafka and release 0.3 list all groups.
+// the topics nor write dead letters to it. Kafka lists all groups.
 type Using struct {
 	Topics []string `json:"topics"`
 	Group  string   `json:"group,omitempty"` // is listed whatever it uses
@@ -51,7 +51,7 @@ type Using struct {
 
 // HiddenUse is set on the response to Using. It names the topics of the request that are used by groups which
 // ACLs hide from the caller, or whose members may not have committed yet. It never names those groups.
-// Kafka and release 0.4 do not send it.
+// Kafka does not send it.
 type HiddenUse struct {
 	Read        []string `json:"read,omitempty"`
 	DeadLetters []string `json:"deadLetters,omitempty"`

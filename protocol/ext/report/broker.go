@@ -6,7 +6,7 @@ import "sluice/protocol/ext/queuewire"
 var (
 	// InstanceID identifies one run of one node. Cluster IDs cannot, because containers share a default.
 	InstanceID = Text("sluice.instance.id")
-	// Version is that of the node's program. Releases up to 0.3 report only InstanceID.
+	// Version is that of the node's program.
 	Version = Text("sluice.version")
 	// AdminAddress is the HOST:PORT of the admin port, or empty if it is off.
 	AdminAddress = Text("sluice.admin.address")

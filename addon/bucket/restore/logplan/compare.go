@@ -30,7 +30,7 @@ type Log struct {
 	EndOffset        int64         `json:"endOffset"`
 	HighWatermark    int64         `json:"highWatermark"`
 	Epochs           []epoch.Entry `json:"epochs,omitempty"`
-	// History is Epochs, preceded by those of deleted records. A release before 0.9 sends none.
+	// History is Epochs, preceded by those of deleted records.
 	History []epoch.Entry `json:"history,omitempty"`
 
 	// Differs means that the store has another batch at the offset that Stored.Sample returns.

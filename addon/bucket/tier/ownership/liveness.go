@@ -13,8 +13,8 @@ import (
 
 const (
 	minHeartbeatPeriod = time.Second
-	// maxHeartbeatPeriod trades an idle cluster's requests against the wait of a take-over. Release 0.5
-	// honours a period only up to maxStatedPeriod.
+	// maxHeartbeatPeriod trades an idle cluster's requests against the wait of a take-over. It must not
+	// exceed maxStatedPeriod, or a reader would take a live writer for gone.
 	maxHeartbeatPeriod = 30 * time.Second
 	maxCheckPause      = 2 * time.Minute
 	// A writer is gone after missedHeartbeats periods and heartbeatSlack, which is for its requests.
