@@ -26,7 +26,7 @@ import (
 	"sluice/protocol/kafkaerr"
 	"sluice/replication/balance"
 	"sluice/replication/metadata"
-	"sluice/replication/movejournal"
+	"sluice/replication/movelist"
 )
 
 const (
@@ -134,7 +134,7 @@ func (b *Balancer) round(ctx context.Context) error {
 	round := b.machine.Decide(b.Image(), dirs, b.settings(), b.nowMs())
 	if round.Record != nil {
 		if err := b.record(ctx, round); err != nil {
-			return fmt.Errorf("store %s: %w", movejournal.Config, err)
+			return fmt.Errorf("store %s: %w", movelist.Config, err)
 		}
 	}
 	moves := b.machine.Moves(round, b.Image())
@@ -175,7 +175,7 @@ func (b *Balancer) describeLogDirs(ctx context.Context) auto.LogDirs {
 	return dirs
 }
 
-// record stores the journal, and waits until this broker's metadata has it.
+// record stores the move list, and waits until this broker's metadata has it.
 func (b *Balancer) record(ctx context.Context, round auto.Round) error {
 	response, err := b.Controller.Request(ctx, round.Record)
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"sluice/broker/delayed"
 	"sluice/broker/node/listener"
 	"sluice/replication/metadata"
-	"sluice/replication/movejournal"
+	"sluice/replication/movelist"
 )
 
 // apply applies a metadata delta. Settings go first because the other components read them, and services
@@ -63,7 +63,7 @@ func (n *Node) appliedImage() *metadata.Image {
 // followReplicas applies a delta to the components that need open replicas: fetchers and
 // coordinators.
 func (n *Node) followReplicas(d *metadata.Delta) {
-	n.fetchers.Apply(movejournal.ThrottleChanges(d))
+	n.fetchers.Apply(movelist.ThrottleChanges(d))
 	n.groups.Apply(d)
 	n.transactions.Apply(d)
 	n.shareStates.Apply(d)

@@ -95,7 +95,7 @@ var pure = []string{
 	"addon/bucket/restore/logplan", "addon/bucket/restore/plan", "addon/bucket/tier/ownership",
 	"addon/bucket/tier/policy", "addon/mirror/cursor", "addon/mirror/fetchplan",
 	"addon/mirror/plan", "addon/mirror/schemagate", "addon/mirror/status", "addon/recovery/plan",
-	"addon/registry/catalog", "addon/sqs/hocon", "internal/auth/acl", "replication/movejournal", "broker/node/liveness",
+	"addon/registry/catalog", "addon/sqs/hocon", "internal/auth/acl", "replication/movelist", "broker/node/liveness",
 	"broker/node/diskwatch",
 	"broker/share/delivery", "protocol/ext/route", "broker/coordinator/sharestate",
 	"replication/balance", "storage/batchscan", "protocol/ext/idepoch", "protocol/kafkaerr", "protocol/ext/losswire",

@@ -4,11 +4,11 @@
 // The active broker with the lowest ID is in charge. Its Machine works in rounds:
 //
 //  1. It asks the serving brokers for their log directories, and Decide returns a Round.
-//  2. It stores the new journal, and waits until its own metadata has that. The brokers thus throttle
+//  2. It stores the new move list, and waits until its own metadata has that. The brokers thus throttle
 //     a copy from its first byte, and a broker with outdated metadata catches up before it acts.
 //  3. It starts those moves whose partitions have not changed meanwhile.
 //
-// The journal is the only durable state, so a round may stop anywhere, and any broker or controller
+// The move list is the only durable state, so a round may stop anywhere, and any broker or controller
 // may take over. If two brokers briefly both believe themselves in charge, one can overwrite the
 // other's entries; those moves then complete unthrottled, as if an operator had started them.
 //
@@ -25,7 +25,7 @@ import (
 	"sluice/protocol/topicpartition"
 	"sluice/replication/balance"
 	"sluice/replication/metadata"
-	"sluice/replication/movejournal"
+	"sluice/replication/movelist"
 )
 
 // Settings are the sluice.balance configs.
@@ -80,7 +80,7 @@ type term struct {
 
 // Needed reports whether there is anything to follow: balancing is on, or moves remain from when it was.
 func Needed(image *metadata.Image, enabled bool) bool {
-	return enabled || len(movejournal.Read(image)) > 0
+	return enabled || len(movelist.Read(image)) > 0
 }
 
 // Observe follows the metadata.
@@ -109,26 +109,26 @@ func (m *Machine) Due(image *metadata.Image, s Settings, nowMs int64) bool {
 	if t == nil {
 		return false
 	}
-	journal, elapsedMs := movejournal.Read(image), nowMs-t.roundMs
+	list, elapsedMs := movelist.Read(image), nowMs-t.roundMs
 	if t.status.Error != "" { // do not hammer a controller that refuses
 		return elapsedMs >= s.IntervalMs
 	}
-	return t.eager || elapsedMs >= s.IntervalMs || slices.ContainsFunc(journal, func(e movejournal.Entry) bool {
+	return t.eager || elapsedMs >= s.IntervalMs || slices.ContainsFunc(list, func(e movelist.Entry) bool {
 		if e.Transfer {
 			return elapsedMs >= transferPollMs
 		}
-		return !owns(journal, e.ID, partitionIn(image, e.ID))
+		return !owns(list, e.ID, partitionIn(image, e.ID))
 	})
 }
 
 // Round is what the broker in charge is to do.
 type Round struct {
-	// Record stores the journal. It is nil if that is unchanged.
+	// Record stores the move list. It is nil if that is unchanged.
 	Record *kmsg.IncrementalAlterConfigsRequest
 
-	journal movejournal.Journal
-	moves   []balance.Move // one without Replicas cancels
-	image   *metadata.Image
+	list  movelist.List
+	moves []balance.Move // one without Replicas cancels
+	image *metadata.Image
 }
 
 // Decide plans a round. The image must be no older than the responses, and Due must have been true.
@@ -141,9 +141,9 @@ func (m *Machine) Decide(image *metadata.Image, dirs LogDirs, s Settings, nowMs 
 	t.status.MarkGone(&cluster)
 	t.memory.Update(&cluster, nowMs)
 
-	before := movejournal.Read(image)
-	r := Round{image: image, journal: unfinished(before, image, &cluster)}
-	s.Policy.Hold = holdFor(&cluster, r.journal)
+	before := movelist.Read(image)
+	r := Round{image: image, list: unfinished(before, image, &cluster)}
+	s.Policy.Hold = holdFor(&cluster, r.list)
 	plan := balance.Next(cluster, s.Policy)
 	if plan.Paused { // the last broker to return from an outage gets the full time too
 		for id := range m.Absences {
@@ -156,16 +156,16 @@ func (m *Machine) Decide(image *metadata.Image, dirs LogDirs, s Settings, nowMs 
 		r.add(plan.Moves)
 	}
 
-	changed := !slices.Equal(before, r.journal)
+	changed := !slices.Equal(before, r.list)
 	if changed {
-		r.Record = storing(r.journal)
+		r.Record = storing(r.list)
 	}
-	if changed || len(r.journal) == 0 || plan.Pending < t.pendingBytes {
+	if changed || len(r.list) == 0 || plan.Pending < t.pendingBytes {
 		t.progressMs = nowMs
 	}
 	t.pendingBytes = plan.Pending
 	t.eager = len(r.moves) > 0
-	t.status.Moving, t.status.StalledMs = countPartitions(r.journal), nowMs-t.progressMs
+	t.status.Moving, t.status.StalledMs = countPartitions(r.list), nowMs-t.progressMs
 	t.status.Policy.Hold, t.status.Waiting, t.status.Paused = s.Policy.Hold, plan.Waiting, plan.Paused
 	t.status.Obstacles = obstacles[:min(len(obstacles), maxObstacles)]
 	return r
@@ -205,26 +205,26 @@ func stateOf(c *balance.Cluster, id int32) balance.State {
 }
 
 // unfinished returns the entries whose copies go on. A broker that is down resumes its transfers.
-func unfinished(j movejournal.Journal, image *metadata.Image, c *balance.Cluster) movejournal.Journal {
+func unfinished(l movelist.List, image *metadata.Image, c *balance.Cluster) movelist.List {
 	copying := c.Copying()
-	return slices.DeleteFunc(slices.Clone(j), func(e movejournal.Entry) bool {
+	return slices.DeleteFunc(slices.Clone(l), func(e movelist.Entry) bool {
 		if e.Transfer {
 			return !copying[e.ID] && stateOf(c, e.Broker) != balance.Down
 		}
-		return !owns(j, e.ID, partitionIn(image, e.ID))
+		return !owns(l, e.ID, partitionIn(image, e.ID))
 	})
 }
 
-func countPartitions(j movejournal.Journal) int {
+func countPartitions(l movelist.List) int {
 	seen := map[topicpartition.Name]bool{}
-	for _, e := range j {
+	for _, e := range l {
 		seen[e.ID] = true
 	}
 	return len(seen)
 }
 
 // holdFor gives way to an operator who is moving replicas.
-func holdFor(c *balance.Cluster, own movejournal.Journal) string {
+func holdFor(c *balance.Cluster, own movelist.List) string {
 	others := c.Copying()
 	for _, e := range own {
 		delete(others, e.ID)
@@ -241,7 +241,7 @@ func holdFor(c *balance.Cluster, own movejournal.Journal) string {
 func (r *Round) cancelHopeless(stalls []balance.Stall) (obstacles []string) {
 	for _, s := range stalls {
 		switch {
-		case s.Cancel && owns(r.journal, s.ID, partitionIn(r.image, s.ID)):
+		case s.Cancel && owns(r.list, s.ID, partitionIn(r.image, s.ID)):
 			r.moves = append(r.moves, s.Cancellation())
 		case s.Hopeless:
 			obstacles = append(obstacles, s.String())
@@ -250,23 +250,23 @@ func (r *Round) cancelHopeless(stalls []balance.Stall) (obstacles []string) {
 	return obstacles
 }
 
-// add takes as many of the moves as the journal has room for.
+// add takes as many of the moves as the move list has room for.
 func (r *Round) add(moves []balance.Move) {
-	bytes := len(r.journal.String())
+	bytes := len(r.list.String())
 	for i := range moves {
 		entries := entriesOf(&moves[i])
 		bytes += len(",") + len(entries.String())
-		if bytes > movejournal.MaxBytes {
+		if bytes > movelist.MaxBytes {
 			return
 		}
-		r.journal = append(r.journal, entries...)
+		r.list = append(r.list, entries...)
 		r.moves = append(r.moves, moves[i])
 	}
 }
 
-// Recorded reports whether the metadata has the round's journal.
+// Recorded reports whether the metadata has the round's move list.
 func (r *Round) Recorded(image *metadata.Image) bool {
-	return slices.Equal(movejournal.Read(image), r.journal)
+	return slices.Equal(movelist.Read(image), r.list)
 }
 
 // Moves returns the moves to start, given the metadata that has recorded the round.

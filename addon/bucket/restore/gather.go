@@ -21,7 +21,7 @@ import (
 	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
-	"sluice/replication/movejournal"
+	"sluice/replication/movelist"
 )
 
 func stateOf(image *metadata.Image) backup.State {
@@ -70,7 +70,7 @@ func stateOf(image *metadata.Image) backup.State {
 // not continue. No backup has owntopic.ServiceState either.
 func isProgress(r logrecord.ClusterRecord) bool {
 	config, isConfig := r.(*logrecord.ConfigRecord)
-	return isConfig && slices.Contains([]string{movejournal.Config, queuewire.SQSMoves, queuewire.SQSCancelMove}, config.Name)
+	return isConfig && slices.Contains([]string{movelist.Config, queuewire.SQSMoves, queuewire.SQSCancelMove}, config.Name)
 }
 
 // addOffsets records where the remote part of each tiered partition starts and ends. A partition that does

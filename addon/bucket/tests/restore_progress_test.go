@@ -12,12 +12,12 @@ import (
 	"sluice/protocol/ext/owntopic"
 	"sluice/protocol/ext/queuewire"
 	"sluice/protocol/logrecord"
-	"sluice/replication/movejournal"
+	"sluice/replication/movelist"
 )
 
 func TestProgress_StaysWithItsCluster(t *testing.T) {
 	const group, cluster = kmsg.ConfigResourceTypeGroupConfig, kmsg.ConfigResourceTypeBroker
-	watched := []string{queuewire.SQSAttributes, queuewire.SQSTags, queuewire.SQSMoves, queuewire.SQSCancelMove, movejournal.Config}
+	watched := []string{queuewire.SQSAttributes, queuewire.SQSTags, queuewire.SQSMoves, queuewire.SQSCancelMove, movelist.Config}
 	want := fmt.Sprint(watched[:2])
 	// stored waits for a state, and returns it with the watched configs that it has.
 	stored := func(w *restoreWorld) (state backup.State, names []string) {
@@ -45,7 +45,7 @@ func TestProgress_StaysWithItsCluster(t *testing.T) {
 		for _, r := range []*logrecord.ConfigRecord{
 			{ResourceType: int8(group), ResourceName: "jobs", Name: queuewire.SQSMoves, Value: new("[]")},
 			{ResourceType: int8(group), ResourceName: "jobs", Name: queuewire.SQSCancelMove, Value: new("A")},
-			{ResourceType: int8(cluster), Name: movejournal.Config, Value: new("{}")},
+			{ResourceType: int8(cluster), Name: movelist.Config, Value: new("{}")},
 		} {
 			state.Records = append(state.Records, logrecord.AppendCluster(nil, r, r.MaxVersion()))
 		}

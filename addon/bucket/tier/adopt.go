@@ -50,7 +50,7 @@ func (s *Service) adopt(ctx context.Context, segments []*catalog.Segment, states
 				records = append(records, adopted.Transition(state, int32(s.o.NodeID), s.o.Clock.NowMs()))
 			}
 		}
-		if err := s.journal.append(ctx, key, records...); err != nil {
+		if err := s.replay.append(ctx, key, records...); err != nil {
 			return err
 		}
 	}
@@ -59,14 +59,14 @@ func (s *Service) adopt(ctx context.Context, segments []*catalog.Segment, states
 
 // currentRemote is Remote after reading the partition's part of the catalog to its end.
 func (s *Service) currentRemote(ctx context.Context, k topicpartition.Key) (*catalog.Partition, error) {
-	r, err := s.journal.routeOf(s.o.Image(), k)
+	r, err := s.replay.routeOf(s.o.Image(), k)
 	if err == nil {
-		err = s.journal.catchUp(ctx, r)
+		err = s.replay.catchUp(ctx, r)
 	}
 	if err != nil {
 		return nil, err
 	}
-	remote, loaded := s.journal.lookup(k)
+	remote, loaded := s.replay.lookup(k)
 	if !loaded {
 		return nil, errNotLoaded
 	}
@@ -99,15 +99,15 @@ func (s *Service) Lists(segments []*catalog.Segment, endOffset int64) bool {
 
 // Catalog is the catalog as far as it could be read.
 type Catalog struct {
-	journal *journal
+	replay  *catalogReplay
 	current map[*shard]bool // the shards that have been read to their end
 }
 
 // ReadCatalog reads the partitions of the catalog that have a leader, and waits for no other.
 func (s *Service) ReadCatalog(ctx context.Context) Catalog {
-	c := Catalog{&s.journal, map[*shard]bool{}}
-	for _, r := range s.journal.routes(s.o.Image()) {
-		err := s.journal.catchUp(ctx, r)
+	c := Catalog{&s.replay, map[*shard]bool{}}
+	for _, r := range s.replay.routes(s.o.Image()) {
+		err := s.replay.catchUp(ctx, r)
 		for _, read := range r.shards {
 			c.current[read] = err == nil
 		}
@@ -122,10 +122,10 @@ func (c Catalog) Lacks(h *backup.Head, from, to int64) bool {
 		return false
 	}
 	key := h.Segments[0].Key
-	c.journal.mu.RLock()
-	current := c.current[c.journal.shardLocked(key)]
-	c.journal.mu.RUnlock()
-	remote, _ := c.journal.lookup(key)
+	c.replay.mu.RLock()
+	current := c.current[c.replay.shardLocked(key)]
+	c.replay.mu.RUnlock()
+	remote, _ := c.replay.lookup(key)
 	if !current {
 		remote = noSegments
 	}
@@ -136,7 +136,7 @@ func (c Catalog) Lacks(h *backup.Head, from, to int64) bool {
 
 // Remote returns a partition's segments, as far as this broker has read the catalog.
 func (s *Service) Remote(k topicpartition.Key) *catalog.Partition {
-	remote, _ := s.journal.lookup(k)
+	remote, _ := s.replay.lookup(k)
 	return remote
 }
 

@@ -194,7 +194,7 @@ func (s *Service) decide(ctx context.Context, stored string, newest term.Term, p
 		return step, nil
 	}
 	states, err := backup.Generations(ctx, s.o.Store)
-	v.Contents = &ownership.Contents{States: states, CatalogLoaded: s.journal.complete(), HasSegments: len(s.journal.keys()) > 0}
+	v.Contents = &ownership.Contents{States: states, CatalogLoaded: s.replay.complete(), HasSegments: len(s.replay.keys()) > 0}
 	return plan(v), err
 }
 
@@ -233,7 +233,7 @@ func (s *Service) ClaimPrefix(ctx context.Context) error {
 	if !errors.Is(unowned, objstore.ErrNotFound) {
 		return unowned
 	}
-	if _, exists := s.o.Image().Topic(catalog.Topic); exists && !s.journal.complete() {
+	if _, exists := s.o.Image().Topic(catalog.Topic); exists && !s.replay.complete() {
 		return errors.Join(unowned, errNotLoaded)
 	}
 	if err := s.checkCopies(ctx, unowned); err != nil {

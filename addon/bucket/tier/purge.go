@@ -136,7 +136,7 @@ func (s *Service) mark(ctx context.Context, segments []*catalog.Segment, to cata
 	for i, c := range segments {
 		records[i] = c.Transition(to, int32(s.o.NodeID), s.o.Clock.NowMs())
 	}
-	return s.journal.append(ctx, segments[0].Key, records...)
+	return s.replay.append(ctx, segments[0].Key, records...)
 }
 
 // Retire begins the deletion of the segments that lie within offsets which a log has discarded on purpose
@@ -173,7 +173,7 @@ func (s *Service) Disown(ctx context.Context, segments []*catalog.Segment) error
 		return err
 	}
 	for _, c := range segments {
-		remote, loaded := s.journal.lookup(c.Key)
+		remote, loaded := s.replay.lookup(c.Key)
 		if !loaded {
 			return errNotLoaded
 		}
@@ -185,7 +185,7 @@ func (s *Service) Disown(ctx context.Context, segments []*catalog.Segment) error
 		unfinished.State = catalog.Copying
 		// Without this record, the segment would stay as long as the records that take its offsets.
 		abandonment := unfinished.Transition(catalog.Deleting, int32(s.o.NodeID), s.o.Clock.NowMs())
-		if err := s.journal.append(ctx, c.Key, unfinished.Announcement(), abandonment); err != nil {
+		if err := s.replay.append(ctx, c.Key, unfinished.Announcement(), abandonment); err != nil {
 			return err
 		}
 	}

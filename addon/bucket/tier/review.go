@@ -102,9 +102,9 @@ func (s *Service) observe(p *tracked) (v situation) {
 	}
 	v.AheadMs = s.aheadMs(v.NowMs)
 	v.leaderEpoch = record.NoLeaderEpoch
-	v.Remote, v.loaded = s.journal.lookup(p.key)
+	v.Remote, v.loaded = s.replay.lookup(p.key)
 	if t, exists := image.TopicByID(p.key.TopicID); !exists || int(p.key.Index) >= len(t.Partitions) {
-		v.orphaned = s.journal.leaderOf(image, p.key) == s.o.NodeID
+		v.orphaned = s.replay.leaderOf(image, p.key) == s.o.NodeID
 		return v
 	}
 	r, err := s.o.Replicas.GetByID(p.key.TopicID, p.key.Index)

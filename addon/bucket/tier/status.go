@@ -155,7 +155,7 @@ func (s *Service) AllSegments(ctx context.Context) ([]*catalog.Segment, error) {
 	if err := s.catchUp(ctx); err != nil {
 		return nil, err
 	}
-	if !s.journal.complete() {
+	if !s.replay.complete() {
 		return nil, errNotLoaded
 	}
 	return s.Segments(), nil
@@ -163,8 +163,8 @@ func (s *Service) AllSegments(ctx context.Context) ([]*catalog.Segment, error) {
 
 // Segments returns all remote segments that this broker knows, of any partition and in any state.
 func (s *Service) Segments() (all []*catalog.Segment) {
-	for _, k := range slices.SortedFunc(maps.Keys(s.journal.keys()), topicpartition.Key.Compare) {
-		remote, _ := s.journal.lookup(k)
+	for _, k := range slices.SortedFunc(maps.Keys(s.replay.keys()), topicpartition.Key.Compare) {
+		remote, _ := s.replay.lookup(k)
 		all = append(all, remote.All()...)
 	}
 	return all

@@ -81,14 +81,14 @@ type Options struct {
 
 // Service is tiered storage on one broker.
 type Service struct {
-	o       Options
-	ctx     context.Context
-	cancel  context.CancelFunc
-	reader  *reader.Reader
-	journal journal
-	pacer   rate.Pacer
-	wake    wake.Signal // a Tick is due
-	counts  counts
+	o      Options
+	ctx    context.Context
+	cancel context.CancelFunc
+	reader *reader.Reader
+	replay catalogReplay
+	pacer  rate.Pacer
+	wake   wake.Signal // a Tick is due
+	counts counts
 
 	peerClock peerClock
 
@@ -136,13 +136,13 @@ func New(o Options) *Service {
 	}
 	s := &Service{o: o, wake: wake.NewSignal(), tiered: map[uuid.UUID]bool{}, altered: map[uuid.UUID]bool{}, partitions: map[topicpartition.Key]*tracked{}}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
-	s.journal.service = s
+	s.replay.service = s
 	s.original.turn = make(chan struct{}, 1)
 	s.copies = s.newQueue(task{"upload", s.upload, func(c Config) int { return c.CopyThreads }, &s.counts.uploadErrors})
 	s.deletions = s.newQueue(task{"deletion", s.purge, func(c Config) int { return c.DeleteThreads }, &s.counts.deleteErrors})
 	s.checks = s.newQueue(task{"check", s.confirm, func(c Config) int { return c.Threads }, &s.counts.checkErrors})
 	s.reader = reader.New(s.ctx, reader.Options{
-		Store: o.Store, Catalog: s.journal.lookup, Refresh: s.refreshSoon, Limits: func() reader.Limits { return o.Config().Limits },
+		Store: o.Store, Catalog: s.replay.lookup, Refresh: s.refreshSoon, Limits: func() reader.Limits { return o.Config().Limits },
 		Clock: o.Clock, Go: s.spawn, Log: o.Log, Memory: o.CacheMemory,
 	})
 	replica.AttachRemote(o.Replicas, s.reader)
@@ -187,7 +187,7 @@ func (s *Service) Apply(d *metadata.Delta) {
 			changed = append(changed, t)
 		}
 	}
-	s.journal.follow(d.Next)
+	s.replay.follow(d.Next)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.image = d.Next
@@ -278,7 +278,7 @@ func (s *Service) Tick() (wait time.Duration, idle bool) {
 		s.spawn(s.createTopic)
 	}
 	if refresh {
-		s.journal.refresh(s.o.Image())
+		s.replay.refresh(s.o.Image())
 	}
 	if review {
 		s.reviewAll()
@@ -288,7 +288,7 @@ func (s *Service) Tick() (wait time.Duration, idle bool) {
 		}
 	}
 	if trim {
-		s.journal.trim(mayDelete)
+		s.replay.trim(mayDelete)
 	}
 	if exists {
 		s.watchIfDue()
@@ -365,7 +365,7 @@ func (s *Service) createTopic() {
 // reviewAll reviews the partitions that are tiered or have remote segments, and forgets the others.
 func (s *Service) reviewAll() {
 	s.compareClocksIfDue()
-	keys := s.journal.keys()
+	keys := s.replay.keys()
 	s.mu.Lock()
 	for id := range s.tiered {
 		t, _ := s.image.TopicByID(id)
@@ -440,12 +440,12 @@ func (s *Service) Settle(ctx context.Context) error {
 
 // catchUp reads the whole catalog, or begins to create its topic.
 func (s *Service) catchUp(ctx context.Context) error {
-	routes := s.journal.routes(s.o.Image())
+	routes := s.replay.routes(s.o.Image())
 	if len(routes) == 0 {
 		return errors.Join(errNoTopic, s.o.CreateTopic(ctx))
 	}
 	for _, r := range routes {
-		if err := s.journal.catchUp(ctx, r); err != nil {
+		if err := s.replay.catchUp(ctx, r); err != nil {
 			return err
 		}
 	}

@@ -14,15 +14,15 @@ const minMemoryMs = 2 * 60_000
 // trim forgets old deletions. On the partitions of the topic that this broker leads, it also deletes the
 // records before the first one that a replay still needs. Deleting only a prefix keeps every reader right,
 // including Kafka and earlier releases: they ignore an update of a segment that they do not know.
-func (j *journal) trim(mayDelete bool) {
-	o := &j.service.o
+func (c *catalogReplay) trim(mayDelete bool) {
+	o := &c.service.o
 	nowMs := o.Clock.NowMs()
-	beforeMs := nowMs - j.service.aheadMs(nowMs) - max(o.Config().DeleteGraceMs, minMemoryMs)
-	j.mu.RLock()
-	topicID, shards := j.topicID, slices.Clone(j.shards)
-	j.mu.RUnlock()
+	beforeMs := nowMs - c.service.aheadMs(nowMs) - max(o.Config().DeleteGraceMs, minMemoryMs)
+	c.mu.RLock()
+	topicID, shards := c.topicID, slices.Clone(c.shards)
+	c.mu.RUnlock()
 	for _, s := range shards {
-		neededFrom := j.forget(s, beforeMs)
+		neededFrom := c.forget(s, beforeMs)
 		r, err := o.Replicas.GetByID(topicID, s.index)
 		if err == nil && mayDelete && neededFrom > r.LogStartOffset() {
 			_, _, _ = r.DeleteRecords(neededFrom) // a follower refuses, and a disk's failure is the replica's to report
@@ -31,13 +31,13 @@ func (j *journal) trim(mayDelete bool) {
 }
 
 // forget returns the first offset of a shard that a replay needs, or 0 while that is unknown.
-func (j *journal) forget(s *shard, beforeMs int64) (neededFrom int64) {
+func (c *catalogReplay) forget(s *shard, beforeMs int64) (neededFrom int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var forgotten []topicpartition.Key
 	neededFrom = s.catalog.Forget(beforeMs, func(k topicpartition.Key) { forgotten = append(forgotten, k) })
-	j.mu.Lock()
-	defer j.mu.Unlock()
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	for _, k := range forgotten {
 		delete(s.partitions, k)
 	}

@@ -114,7 +114,7 @@ func (s *Service) finishLate(p *tracked, manifest *layout.Manifest) (*catalog.Se
 //  1. Announce the segment, so that its objects are never unknown.
 //  2. Write the batches and the indexes. After a failure up to here, nobody can finish the segment.
 func (s *Service) putData(ctx context.Context, p *tracked, u *layout.Upload, checkSource func() error) (*layout.Manifest, error) {
-	if err := s.journal.append(ctx, p.key, u.Segment.Announcement()); err != nil {
+	if err := s.replay.append(ctx, p.key, u.Segment.Announcement()); err != nil {
 		s.abandon(&u.Segment) // the announcement may have been committed
 		return nil, err
 	}

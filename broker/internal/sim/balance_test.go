@@ -13,7 +13,7 @@ import (
 	"sluice/addon/balancer/auto"
 	"sluice/replication/balance"
 	"sluice/replication/metadata"
-	"sluice/replication/movejournal"
+	"sluice/replication/movelist"
 )
 
 var (
@@ -182,17 +182,17 @@ func (w *world) counts() []int {
 	return counts
 }
 
-// awaitRest runs until the balancers have started nothing for several intervals and the journal is
+// awaitRest runs until the balancers have started nothing for several intervals and the move list is
 // empty. It returns the replicas on each broker.
 func (all *balancers) awaitRest(quietMs int64) []int {
 	for deadlineMs := all.nowMs + 120_000; all.nowMs < deadlineMs; {
 		before := fmt.Sprint(all.reasons)
 		all.run(all.nowMs+quietMs, nil)
-		if counts := all.counts(); counts != nil && before == fmt.Sprint(all.reasons) && len(movejournal.Read(all.metadata())) == 0 {
+		if counts := all.counts(); counts != nil && before == fmt.Sprint(all.reasons) && len(movelist.Read(all.metadata())) == 0 {
 			return counts
 		}
 	}
-	all.fail("balancing ends", "moves so far: %v, journal: %v", all.reasons, movejournal.Read(all.metadata()))
+	all.fail("balancing ends", "moves so far: %v, listed: %v", all.reasons, movelist.Read(all.metadata()))
 	return nil
 }
 

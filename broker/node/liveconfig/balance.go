@@ -1,6 +1,6 @@
 package liveconfig
 
-// The balancer's copies are throttled by its journal, in addition to whatever an operator has
+// The balancer's copies are throttled by its move list, in addition to whatever an operator has
 // throttled. No topic or rate config changes, so there is nothing to restore or to leave behind.
 
 import (
@@ -9,14 +9,14 @@ import (
 
 	"sluice/broker/config"
 	"sluice/internal/rate"
-	"sluice/replication/movejournal"
+	"sluice/replication/movelist"
 	"sluice/replication/replica"
 )
 
 // balancing returns the balancer's copies in progress.
-func (s *Settings) balancing() movejournal.Journal {
-	if j := s.journal.Load(); j != nil {
-		return *j
+func (s *Settings) balancing() movelist.List {
+	if l := s.moves.Load(); l != nil {
+		return *l
 	}
 	return nil
 }
@@ -39,7 +39,7 @@ func throttled(configured, balanced []string) replica.Throttled {
 	return replica.ParseThrottled(slices.Concat(configured, balanced))
 }
 
-// limitBalancing sets the rates that the journal needs and the operator has not set.
+// limitBalancing sets the rates that the move list needs and the operator has not set.
 func (s *Settings) limitBalancing(c *replica.BrokerConfig, b *config.Broker) {
 	limit := func(throttled *int64) {
 		if *throttled == rate.Unlimited {

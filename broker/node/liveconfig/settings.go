@@ -16,17 +16,17 @@ import (
 	"sluice/broker/config"
 	"sluice/protocol/ext/owntopic"
 	"sluice/replication/metadata"
-	"sluice/replication/movejournal"
+	"sluice/replication/movelist"
 	"sluice/replication/replica"
 )
 
 // Settings is the effective configuration of a node and its topics.
 type Settings struct {
-	static  *config.Broker
-	log     *zap.Logger
-	image   atomic.Pointer[metadata.Image]      // of the latest delta; stored before topics is invalidated
-	broker  atomic.Pointer[config.Broker]       // static with the dynamic configs applied; replaced, never modified
-	journal atomic.Pointer[movejournal.Journal] // the balancer's; stored before broker, and nil until broker configs change
+	static *config.Broker
+	log    *zap.Logger
+	image  atomic.Pointer[metadata.Image] // of the latest delta; stored before topics is invalidated
+	broker atomic.Pointer[config.Broker]  // static with the dynamic configs applied; replaced, never modified
+	moves  atomic.Pointer[movelist.List]  // the balancer's; stored before broker, and nil until broker configs change
 	// defaults serves the topics without overrides or balancer's copies. It is rebuilt when broker changes.
 	defaults atomic.Pointer[topicSettings]
 	topics   sync.Map // topic name → *topicSettings
@@ -83,7 +83,7 @@ func (s *Settings) Apply(d *metadata.Delta) (brokerChanged bool) {
 		for _, w := range warnings {
 			s.log.Warn("configuration", zap.String("key", w.Key), zap.String("source", w.Source), zap.String("problem", w.Message))
 		}
-		s.journal.Store(new(movejournal.Read(d.Next)))
+		s.moves.Store(new(movelist.Read(d.Next)))
 		s.use(next)
 	}
 	return brokerChanged

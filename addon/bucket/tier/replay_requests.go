@@ -29,24 +29,24 @@ var (
 )
 
 // leader returns the way to a route's leader, on which each request has a timeout.
-func (j *journal) leader(r route) logread.Sender {
+func (c *catalogReplay) leader(r route) logread.Sender {
 	return func(ctx context.Context, request kmsg.Request) (kmsg.Response, error) {
-		ctx, cancel := j.service.withTimeout(ctx)
+		ctx, cancel := c.service.withTimeout(ctx)
 		defer cancel()
-		return j.service.o.Request(ctx, r.leader, request)
+		return c.service.o.Request(ctx, r.leader, request)
 	}
 }
 
 // append commits records of one partition as a batch, and returns once the catalog shows their effect.
 // After an error they may still be committed.
-func (j *journal) append(ctx context.Context, k topicpartition.Key, records ...logrecord.RemoteRecord) error {
-	r, err := j.routeOf(j.service.o.Image(), k)
+func (c *catalogReplay) append(ctx context.Context, k topicpartition.Key, records ...logrecord.RemoteRecord) error {
+	r, err := c.routeOf(c.service.o.Image(), k)
 	if err != nil {
 		return err
 	}
-	offset, err := j.produce(ctx, r, records)
+	offset, err := c.produce(ctx, r, records)
 	if err == nil {
-		err = j.catchUp(ctx, r)
+		err = c.catchUp(ctx, r)
 	}
 	if position, _ := r.shards[0].offsets(); err == nil && position <= offset {
 		err = errUnread
@@ -57,16 +57,16 @@ func (j *journal) append(ctx context.Context, k topicpartition.Key, records ...l
 	return nil
 }
 
-func (j *journal) produce(ctx context.Context, r route, records []logrecord.RemoteRecord) (offset int64, err error) {
+func (c *catalogReplay) produce(ctx context.Context, r route, records []logrecord.RemoteRecord) (offset int64, err error) {
 	builder := record.NewBuilder(record.Unattributed())
 	for _, value := range records {
-		builder.Add(record.Record{TimestampMs: j.service.o.Clock.NowMs(), Value: logrecord.AppendRemote(nil, value)})
+		builder.Add(record.Record{TimestampMs: c.service.o.Clock.NowMs(), Value: logrecord.AppendRemote(nil, value)})
 	}
 	batch, err := builder.Build()
 	if err != nil {
 		return 0, err
 	}
-	response, err := j.leader(r).Request(ctx, &kmsg.ProduceRequest{Acks: -1, TimeoutMillis: produceWaitMs, Topics: []kmsg.ProduceRequestTopic{{
+	response, err := c.leader(r).Request(ctx, &kmsg.ProduceRequest{Acks: -1, TimeoutMillis: produceWaitMs, Topics: []kmsg.ProduceRequestTopic{{
 		Topic: r.topic.Name, TopicID: r.topic.ID, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: r.shards[0].index, Records: batch}},
 	}}})
 	if err != nil {
@@ -80,20 +80,20 @@ func (j *journal) produce(ctx context.Context, r route, records []logrecord.Remo
 }
 
 // catchUp replays the shards up to their high watermarks. One shard's error does not stop the others.
-func (j *journal) catchUp(ctx context.Context, r route) error {
+func (c *catalogReplay) catchUp(ctx context.Context, r route) error {
 	fresh := r
 	fresh.shards = slices.DeleteFunc(slices.Clone(r.shards), func(s *shard) bool {
 		_, loadTo := s.offsets()
 		return loadTo >= 0
 	})
-	startErr := j.listOffsets(ctx, fresh, logread.Earliest, func(s *shard, start int64) {
+	startErr := c.listOffsets(ctx, fresh, logread.Earliest, func(s *shard, start int64) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if s.position == 0 { // a shard that has applied records must not skip any
 			s.position = start
 		}
 	})
-	endErr := j.listOffsets(ctx, fresh, logread.Latest, func(s *shard, end int64) {
+	endErr := c.listOffsets(ctx, fresh, logread.Latest, func(s *shard, end int64) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.loadTo = max(s.loadTo, end)
@@ -101,14 +101,14 @@ func (j *journal) catchUp(ctx context.Context, r route) error {
 	failure := cmp.Or(startErr, endErr)
 	for len(r.shards) > 0 {
 		var err error
-		r.shards, err = j.fetch(ctx, r)
+		r.shards, err = c.fetch(ctx, r)
 		failure = cmp.Or(failure, err)
 	}
 	return failure
 }
 
 // fetch reads once, and returns the shards that have advanced but are still behind.
-func (j *journal) fetch(ctx context.Context, r route) (behind []*shard, failure error) {
+func (c *catalogReplay) fetch(ctx context.Context, r route) (behind []*shard, failure error) {
 	var fetches logread.Fetches // in the order of r.shards
 	for _, s := range r.shards {
 		position, _ := s.offsets()
@@ -117,7 +117,7 @@ func (j *journal) fetch(ctx context.Context, r route) (behind []*shard, failure 
 			LeaderEpoch: &r.topic.Partitions[s.index].LeaderEpoch, MaxBytes: fetchBytes, MaxResponseBytes: fetchBytes,
 		})
 	}
-	fetched, err := fetches.Request().RequestWith(ctx, j.leader(r))
+	fetched, err := fetches.Request().RequestWith(ctx, c.leader(r))
 	if err != nil {
 		return nil, err
 	}
@@ -130,12 +130,12 @@ func (j *journal) fetch(ctx context.Context, r route) (behind []*shard, failure 
 		i := slices.IndexFunc(r.shards, func(s *shard) bool { return s.index == p.Partition })
 		if i < 0 || p.ErrorCode != 0 {
 			failure = cmp.Or(kerr.ErrorForCode(p.ErrorCode), errIncomplete)
-			if i >= 0 && p.ErrorCode == kerr.OffsetOutOfRange.Code && j.current(r, p.Partition) {
+			if i >= 0 && p.ErrorCode == kerr.OffsetOutOfRange.Code && c.current(r, p.Partition) {
 				lost.shards = append(lost.shards, r.shards[i])
 			}
 			continue
 		}
-		justLoaded, err := j.apply(r.shards[i], p.RecordBatches)
+		justLoaded, err := c.apply(r.shards[i], p.RecordBatches)
 		failure = cmp.Or(failure, err)
 		loaded = loaded || justLoaded
 		position, _ := r.shards[i].offsets()
@@ -145,23 +145,23 @@ func (j *journal) fetch(ctx context.Context, r route) (behind []*shard, failure 
 		}
 	}
 	if loaded {
-		j.service.catalogLoaded()
+		c.service.catalogLoaded()
 	}
 	if !advanced {
 		behind = nil
 	}
-	return behind, cmp.Or(failure, j.listOffsets(ctx, lost, logread.Earliest, j.restart))
+	return behind, cmp.Or(failure, c.listOffsets(ctx, lost, logread.Earliest, c.restart))
 }
 
 // current reports whether a route still leads to a partition's leader. A former leader may lack records
 // that its successor has already supplied.
-func (j *journal) current(r route, index int32) bool {
-	now, exists := j.service.o.Image().TopicByID(r.topic.ID)
+func (c *catalogReplay) current(r route, index int32) bool {
+	now, exists := c.service.o.Image().TopicByID(r.topic.ID)
 	return exists && now.Partitions[index].LeaderEpoch == r.topic.Partitions[index].LeaderEpoch
 }
 
 // listOffsets calls found with an offset of each shard.
-func (j *journal) listOffsets(ctx context.Context, r route, timestampMs int64, found func(*shard, int64)) (failure error) {
+func (c *catalogReplay) listOffsets(ctx context.Context, r route, timestampMs int64, found func(*shard, int64)) (failure error) {
 	if len(r.shards) == 0 {
 		return nil
 	}
@@ -171,7 +171,7 @@ func (j *journal) listOffsets(ctx context.Context, r route, timestampMs int64, f
 			Topic: r.topic.Name, Partition: s.index, Timestamp: timestampMs, LeaderEpoch: &r.topic.Partitions[s.index].LeaderEpoch,
 		})
 	}
-	listed, err := lookups.Send(ctx, j.leader(r))
+	listed, err := lookups.Send(ctx, c.leader(r))
 	if err != nil {
 		return err
 	}

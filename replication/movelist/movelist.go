@@ -1,6 +1,6 @@
-// Package movejournal reads the list of the copies that the balancer has started and not yet seen
+// Package movelist reads the list of the copies that the balancer has started and not yet seen
 // complete. The list tells them from an operator's, and makes every broker throttle them.
-package movejournal
+package movelist
 
 import (
 	"fmt"
@@ -12,14 +12,14 @@ import (
 	"sluice/replication/metadata"
 )
 
-// Config is the cluster-wide broker config that holds the Journal.
+// Config is the cluster-wide broker config that holds the List.
 const Config = "sluice.balance.moves"
 
 // MaxBytes is the limit of a config's value.
 const MaxBytes = 32767
 
-// Journal lists the copies.
-type Journal []Entry
+// List has one entry for each copy.
+type List []Entry
 
 // Entry is a copy of a partition to a broker. Its text is TOPIC:PARTITION:BROKER, followed by :disk
 // for a transfer.
@@ -29,12 +29,12 @@ type Entry struct {
 	Transfer bool // between the broker's own disks
 }
 
-// Read returns the journal in the metadata, without any entry that is malformed.
-func Read(image *metadata.Image) Journal {
+// Read returns the move list in the metadata, without any entry that is malformed.
+func Read(image *metadata.Image) List {
 	return parse(image.Configs(metadata.ConfigResource{Type: metadata.BrokerResource})[Config])
 }
 
-func parse(text string) (j Journal) {
+func parse(text string) (l List) {
 	for entry := range strings.SplitSeq(text, ",") {
 		fields := strings.Split(entry, ":")
 		transfer := len(fields) == 4 && fields[3] == "disk"
@@ -44,15 +44,15 @@ func parse(text string) (j Journal) {
 		index, indexErr := strconv.ParseUint(fields[1], 10, 31)
 		broker, brokerErr := strconv.ParseUint(fields[2], 10, 31)
 		if indexErr == nil && brokerErr == nil {
-			j = append(j, Entry{topicpartition.Of(fields[0], int32(index)), int32(broker), transfer})
+			l = append(l, Entry{topicpartition.Of(fields[0], int32(index)), int32(broker), transfer})
 		}
 	}
-	return j
+	return l
 }
 
-func (j Journal) String() string {
-	entries := make([]string, len(j))
-	for i, e := range j {
+func (l List) String() string {
+	entries := make([]string, len(l))
+	for i, e := range l {
 		entries[i] = fmt.Sprintf("%s:%d:%d", e.ID.Topic, e.ID.Partition, e.Broker)
 		if e.Transfer {
 			entries[i] += ":disk"
@@ -62,7 +62,7 @@ func (j Journal) String() string {
 }
 
 // ThrottleChanges returns a delta that also lists, among the changed configs, the topics whose
-// throttled replicas the journal has changed.
+// throttled replicas the move list has changed.
 func ThrottleChanges(d *metadata.Delta) *metadata.Delta {
 	if d.Prev == nil || !slices.Contains(d.ConfigsChanged, metadata.ConfigResource{Type: metadata.BrokerResource}) {
 		return d

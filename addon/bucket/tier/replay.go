@@ -17,18 +17,18 @@ import (
 	"sluice/replication/metadata"
 )
 
-// journal is this broker's replay of __remote_log_metadata. It reads all partitions, because any of them
+// catalogReplay is this broker's replay of __remote_log_metadata. It reads all partitions, because any of them
 // may hold the records of a replica that moves here, or of a deleted topic.
 //
 // It shares its requests with package topiclog, through package logread, but is no topiclog.Follower:
-//   - A Follower reads one partition while a caller waits. The journal polls many, with one request
+//   - A Follower reads one partition while a caller waits. The replay polls many, with one request
 //     for each leader, so that a lookup never waits.
 //   - A Follower reads from the start again after a gap or a diverging epoch, and drops a failed read.
-//     The journal keeps what it has applied until the partition no longer has its position.
-//   - A Follower fails at a batch that it cannot decode. The journal skips it, and stops trimming there.
-//   - A Follower appends only at the end that it has read. The journal's records go through Produce,
+//     The replay keeps what it has applied until the partition no longer has its position.
+//   - A Follower fails at a batch that it cannot decode. The replay skips it, and stops trimming there.
+//   - A Follower appends only at the end that it has read. The replay's records go through Produce,
 //     which a leader of any release serves.
-type journal struct {
+type catalogReplay struct {
 	service *Service
 
 	mu      sync.RWMutex // taken after a shard's
@@ -53,7 +53,7 @@ type shard struct {
 	// stops there, because the record may list a segment in a later version of the format.
 	firstSkipped int64
 
-	// What the catalog has published, guarded by journal.mu.
+	// What the catalog has published, guarded by catalogReplay.mu.
 	partitions map[topicpartition.Key]*catalog.Partition
 	loaded     bool // position has reached loadTo
 }
@@ -63,39 +63,39 @@ func newShard(index int32, position int64) *shard {
 }
 
 // follow starts again if the topic has been created or deleted.
-func (j *journal) follow(image *metadata.Image) {
+func (c *catalogReplay) follow(image *metadata.Image) {
 	t, exists := image.Topic(catalog.Topic)
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	if exists && t.ID == j.topicID {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if exists && t.ID == c.topicID {
 		return
 	}
-	j.topicID = uuid.Zero
-	j.shards = nil
+	c.topicID = uuid.Zero
+	c.shards = nil
 	if !exists {
 		return
 	}
-	j.topicID = t.ID
+	c.topicID = t.ID
 	// Partitions that someone adds to the topic stay unused: they would move records to other shards.
-	for i := range min(int32(len(t.Partitions)), j.service.o.Config().MetadataPartitions) {
-		j.shards = append(j.shards, newShard(i, 0))
+	for i := range min(int32(len(t.Partitions)), c.service.o.Config().MetadataPartitions) {
+		c.shards = append(c.shards, newShard(i, 0))
 	}
 }
 
-func (j *journal) shardLocked(k topicpartition.Key) *shard {
-	if len(j.shards) == 0 {
+func (c *catalogReplay) shardLocked(k topicpartition.Key) *shard {
+	if len(c.shards) == 0 {
 		return nil
 	}
-	return j.shards[catalog.Shard(k, int32(len(j.shards)))]
+	return c.shards[catalog.Shard(k, int32(len(c.shards)))]
 }
 
 var noSegments = &catalog.Partition{}
 
 // lookup returns a partition's remote segments. loaded is false while they may be incomplete.
-func (j *journal) lookup(k topicpartition.Key) (p *catalog.Partition, loaded bool) {
-	j.mu.RLock()
-	defer j.mu.RUnlock()
-	s := j.shardLocked(k)
+func (c *catalogReplay) lookup(k topicpartition.Key) (p *catalog.Partition, loaded bool) {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	s := c.shardLocked(k)
 	switch {
 	case s == nil:
 		return noSegments, false
@@ -106,18 +106,18 @@ func (j *journal) lookup(k topicpartition.Key) (p *catalog.Partition, loaded boo
 }
 
 // complete reports whether the topic exists and all of it has been read.
-func (j *journal) complete() bool {
-	j.mu.RLock()
-	defer j.mu.RUnlock()
-	return len(j.shards) > 0 && !slices.ContainsFunc(j.shards, func(s *shard) bool { return !s.loaded })
+func (c *catalogReplay) complete() bool {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return len(c.shards) > 0 && !slices.ContainsFunc(c.shards, func(s *shard) bool { return !s.loaded })
 }
 
 // keys returns a new set of the partitions that have segments.
-func (j *journal) keys() map[topicpartition.Key]bool {
-	j.mu.RLock()
-	defer j.mu.RUnlock()
+func (c *catalogReplay) keys() map[topicpartition.Key]bool {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
 	keys := map[topicpartition.Key]bool{}
-	for _, s := range j.shards {
+	for _, s := range c.shards {
 		for k, p := range s.partitions {
 			if p.Len() > 0 {
 				keys[k] = true
@@ -137,32 +137,32 @@ type route struct {
 var errNoTopic = errors.New(catalog.Topic + " does not exist or has no leader")
 
 // routeOf returns the route to the shard of a partition.
-func (j *journal) routeOf(image *metadata.Image, k topicpartition.Key) (route, error) {
-	j.mu.RLock()
-	defer j.mu.RUnlock()
-	t, exists := image.TopicByID(j.topicID)
-	s := j.shardLocked(k)
+func (c *catalogReplay) routeOf(image *metadata.Image, k topicpartition.Key) (route, error) {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	t, exists := image.TopicByID(c.topicID)
+	s := c.shardLocked(k)
 	if !exists || s == nil || t.Partitions[s.index].Leader == metadata.NoBroker {
 		return route{leader: metadata.NoBroker}, errNoTopic
 	}
 	return route{t, t.Partitions[s.index].Leader, []*shard{s}}, nil
 }
 
-func (j *journal) leaderOf(image *metadata.Image, k topicpartition.Key) metadata.BrokerID {
-	r, _ := j.routeOf(image, k) // without a route, the leader is NoBroker
+func (c *catalogReplay) leaderOf(image *metadata.Image, k topicpartition.Key) metadata.BrokerID {
+	r, _ := c.routeOf(image, k) // without a route, the leader is NoBroker
 	return r.leader
 }
 
 // routes returns the routes to all shards that have a leader.
-func (j *journal) routes(image *metadata.Image) (all []route) {
-	j.mu.RLock()
-	defer j.mu.RUnlock()
-	t, exists := image.TopicByID(j.topicID)
+func (c *catalogReplay) routes(image *metadata.Image) (all []route) {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	t, exists := image.TopicByID(c.topicID)
 	if !exists {
 		return nil
 	}
 	led := map[metadata.BrokerID][]*shard{}
-	for _, s := range j.shards {
+	for _, s := range c.shards {
 		leader := t.Partitions[s.index].Leader
 		led[leader] = append(led[leader], s)
 	}
@@ -174,44 +174,44 @@ func (j *journal) routes(image *metadata.Image) (all []route) {
 }
 
 // refresh reads from each leader in the background, so that one that is down delays no other.
-func (j *journal) refresh(image *metadata.Image) {
-	for _, r := range j.routes(image) {
-		if claimed := j.beginPoll(r.leader); claimed {
-			j.service.spawn(func() { j.endPoll(r, j.catchUp(j.service.ctx, r)) })
+func (c *catalogReplay) refresh(image *metadata.Image) {
+	for _, r := range c.routes(image) {
+		if claimed := c.beginPoll(r.leader); claimed {
+			c.service.spawn(func() { c.endPoll(r, c.catchUp(c.service.ctx, r)) })
 		}
 	}
 }
 
-func (j *journal) beginPoll(leader metadata.BrokerID) (claimed bool) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	if j.polling == nil {
-		j.polling = map[metadata.BrokerID]bool{}
-		j.failing = map[metadata.BrokerID]bool{}
+func (c *catalogReplay) beginPoll(leader metadata.BrokerID) (claimed bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.polling == nil {
+		c.polling = map[metadata.BrokerID]bool{}
+		c.failing = map[metadata.BrokerID]bool{}
 	}
-	claimed = !j.polling[leader]
-	j.polling[leader] = true
+	claimed = !c.polling[leader]
+	c.polling[leader] = true
 	return claimed
 }
 
-func (j *journal) endPoll(r route, err error) {
-	j.mu.Lock()
-	first := err != nil && !j.failing[r.leader]
-	j.failing[r.leader] = err != nil
-	delete(j.polling, r.leader)
+func (c *catalogReplay) endPoll(r route, err error) {
+	c.mu.Lock()
+	first := err != nil && !c.failing[r.leader]
+	c.failing[r.leader] = err != nil
+	delete(c.polling, r.leader)
 	waiting := slices.ContainsFunc(r.shards, func(s *shard) bool { return !s.loaded })
-	j.mu.Unlock()
-	if first && j.service.ctx.Err() == nil {
-		j.service.o.Log.Info("cannot read "+catalog.Topic+" yet; will retry", zap.Int32("leader", int32(r.leader)), zap.Error(err))
+	c.mu.Unlock()
+	if first && c.service.ctx.Err() == nil {
+		c.service.o.Log.Info("cannot read "+catalog.Topic+" yet; will retry", zap.Int32("leader", int32(r.leader)), zap.Error(err))
 	}
 	if waiting {
-		j.service.refreshSoon()
+		c.service.refreshSoon()
 	}
 }
 
 // apply replays fetched batches, of which an earlier fetch may have brought some. It reports whether the
 // shard has just loaded.
-func (j *journal) apply(s *shard, batches []byte) (loaded bool, err error) {
+func (c *catalogReplay) apply(s *shard, batches []byte) (loaded bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for len(batches) > 0 && err == nil {
@@ -221,13 +221,13 @@ func (j *journal) apply(s *shard, batches []byte) (loaded bool, err error) {
 		}
 		batches = rest
 		if b.NextOffset() > s.position {
-			err = j.applyBatchLocked(s, b)
+			err = c.applyBatchLocked(s, b)
 		}
 	}
 	published := map[topicpartition.Key]*catalog.Partition{}
 	s.catalog.Publish(func(k topicpartition.Key, p *catalog.Partition) { published[k] = p })
-	j.mu.Lock()
-	defer j.mu.Unlock()
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	maps.Copy(s.partitions, published)
 	loaded = !s.loaded && s.loadTo >= 0 && s.position >= s.loadTo
 	s.loaded = s.loaded || loaded
@@ -236,7 +236,7 @@ func (j *journal) apply(s *shard, batches []byte) (loaded bool, err error) {
 
 // applyBatchLocked skips the records that it cannot use: any client with the right can write to the
 // topic. The lock is the shard's.
-func (j *journal) applyBatchLocked(s *shard, b record.Batch) error {
+func (c *catalogReplay) applyBatchLocked(s *shard, b record.Batch) error {
 	if !b.ValidCRC() { // the scrubber will repair it
 		return &record.Corrupt{Reason: "checksum does not match"}
 	}
@@ -256,24 +256,24 @@ func (j *journal) applyBatchLocked(s *shard, b record.Batch) error {
 	}
 	if skipped != nil {
 		s.firstSkipped = min(s.firstSkipped, b.BaseOffset())
-		j.service.o.Log.Warn("skipping invalid records of "+catalog.Topic, zap.Int32("partition", s.index), zap.Int64("offset", b.BaseOffset()), zap.Error(skipped))
+		c.service.o.Log.Warn("skipping invalid records of "+catalog.Topic, zap.Int32("partition", s.index), zap.Int64("offset", b.BaseOffset()), zap.Error(skipped))
 	}
 	s.position = b.NextOffset()
 	return nil
 }
 
 // restart replaces a shard whose position the partition no longer has.
-func (j *journal) restart(s *shard, logStartOffset int64) {
+func (c *catalogReplay) restart(s *shard, logStartOffset int64) {
 	position, _ := s.offsets()
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	i := slices.Index(j.shards, s)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	i := slices.Index(c.shards, s)
 	if i < 0 {
 		return
 	}
-	j.shards[i] = newShard(s.index, logStartOffset)
+	c.shards[i] = newShard(s.index, logStartOffset)
 	if position > logStartOffset { // otherwise the leader has trimmed records that this broker had yet to read
-		j.service.o.Log.Error(catalog.Topic+" has lost records; the remote segments that they listed cannot be read",
+		c.service.o.Log.Error(catalog.Topic+" has lost records; the remote segments that they listed cannot be read",
 			zap.Int32("partition", s.index), zap.Int64("log_start_offset", logStartOffset))
 	}
 }
