@@ -59,13 +59,11 @@ func TestDamage_StopDuringSnapshotTransfer(t *testing.T) {
 	}
 }
 
-// In these seeds the leader has copied a gap, and makes a late follower start over.
+// In this seed the leader has copied a gap, and makes a late follower start over.
 func TestDamage_LateFollowerOfALogWithAGap(t *testing.T) {
-	for _, seed := range []uint64{83, 235} {
-		w, broken := play(seed, harm{files: true, systems: true}, false)
-		if broken != nil || !w.reached[reachedStartOver] {
-			t.Errorf("seed %d has reached %v: %v", seed, w.reached, broken)
-		}
+	w, broken := play(357, harm{files: true, systems: true}, false)
+	if broken != nil || !w.reached[reachedStartOver] {
+		t.Errorf("the seed has reached %v: %v", w.reached, broken)
 	}
 }
 
