@@ -232,8 +232,8 @@ func TestConsume_CommitsPastTransactionMarkers(t *testing.T) {
 
 func TestConsumeUntilEnd_FailsWithoutACoordinator(t *testing.T) {
 	t.Parallel()
-	// With Kafka's defaults, one node cannot create the offsets topic.
-	b := brokertest.StartOnLoopback(t, 1, broker.Config{AutoFormat: true}).Nodes[0]
+	tooMany := map[string]string{"offsets.topic.replication.factor": "3"} // one node cannot create the offsets topic
+	b := brokertest.StartOnLoopback(t, 1, broker.Config{AutoFormat: true, Properties: tooMany}).Nodes[0]
 	direct := &stallingBroker{Broker: b, t: t, address: b.Address()}
 	direct.produce("", "unread")
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
