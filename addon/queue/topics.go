@@ -16,7 +16,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/client"
 	"sluice/client/retention"
 	"sluice/protocol/ext/queuewire"
 )
@@ -61,11 +60,6 @@ func (c *creation) planTopics(ctx context.Context, found snapshot, d *definition
 // defaults, on which the configs of the dead-letter topic depend.
 func (c *creation) planSource(ctx context.Context, found snapshot, d *definition) error {
 	s, configs := &c.spec, c.spec.sourceConfigs()
-	// The creator of a shared topic is its owner, and has asked for jobs that outlive the brokers' retention.
-	if longest := s.longestWait(); longest > 0 && c.parts.Topic != c.parts.Name && configs[retentionKey] == nil &&
-		client.Outlives(client.NewTopicConfigs(ctx, c.kafka, c.parts.Topic, cmp.Or(s.Replicas, -1)), longest) {
-		configs[queuewire.KeepUnfinished] = cmp.Or(configs[queuewire.KeepUnfinished], new("true"))
-	}
 	topics := func(effective map[string]string) []kmsg.CreateTopicsRequestTopic {
 		return slices.Insert(s.missingDeadLetters(found, effective), 0, s.newTopic(c.parts.Topic, s.Partitions, configs))
 	}
@@ -144,7 +138,7 @@ func (c *creation) checkRetention(ctx context.Context, topic foundTopic) error {
 		return nil
 	}
 	name := c.parts.Topic
-	rule, err := retention.RuleOf(ctx, c.kafka, name, name == c.parts.Name)
+	rule, err := retention.RuleOf(ctx, c.kafka, name)
 	if ms := rule.JobsMs(); err == nil && ms >= 0 && ms < longestMs {
 		return fmt.Errorf("topic %s has %s=%d, which would delete records before their TTL or delay of %d ms ends; raise it, or set %s=true",
 			name, retentionKey, ms, longestMs, queuewire.KeepUnfinished)

@@ -6,7 +6,6 @@ import (
 
 	"sluice/protocol/ext/keep"
 	"sluice/protocol/ext/mirror"
-	"sluice/protocol/ext/owntopic"
 	"sluice/protocol/ext/queuewire"
 	"sluice/replication/metadata"
 )
@@ -19,14 +18,13 @@ func (b *Broker) IsQueue(image *metadata.Image, group string) bool {
 
 // Retention returns when a topic removes records by their age, if its cleanup policy has delete.
 func (b *Broker) Retention(image *metadata.Image, topic string) keep.Rule {
-	own := b.Shield(topic, image.Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: topic}))
-	return b.retention(own, !owntopic.Is(topic) && b.IsQueue(image, topic))
+	return b.retention(b.Shield(topic, image.Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: topic})))
 }
 
-func (b *Broker) retention(own map[string]string, ownQueue bool) keep.Rule {
+func (b *Broker) retention(own map[string]string) keep.Rule {
 	number := func(key string) int64 { return b.topicValue(topicTable.byName[key], own).number }
 	s := keep.Settings{
-		RetentionMs: number("retention.ms"), ChosenBy: keep.Brokers, OwnQueue: ownQueue,
+		RetentionMs: number("retention.ms"), ChosenBy: keep.Brokers,
 		FinishedMs: number(queuewire.KeepFinishedMs), Copy: own[mirror.MarkKey] != "",
 	}
 	if b.RetentionIsBuiltIn(own) {
@@ -44,7 +42,7 @@ func (b *Broker) retention(own map[string]string, ownQueue bool) keep.Rule {
 // retention waits, so that a mirror's copy keeps the jobs too.
 func (b *Broker) DescribeTopicIn(image *metadata.Image, topic string, queued bool, wanted Wanted) []Entry {
 	own := b.Shield(topic, image.Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: topic}))
-	if !queued || own[queuewire.KeepUnfinished] != "" || !b.Retention(image, topic).WaitsForQueues {
+	if !queued || own[queuewire.KeepUnfinished] != "" || !b.retention(own).WaitsForQueues {
 		return b.DescribeTopic(own, wanted)
 	}
 	implied := map[string]string{queuewire.KeepUnfinished: "true"}

@@ -1,12 +1,15 @@
 package share
 
 // Retention must know what the queues still need, but only the group coordinators know which topics a queue
-// reads. So every broker's sweep asks them, and leaves the result here. A follower learns no position: it
-// keeps a queue's topic until the leader has advanced the log start offset.
+// reads. So every broker's sweep asks them, and leaves the result here. That result is always out of date, so
+// it only releases the records that the sweep has seen, under the retention that they had then. A follower
+// learns nothing: it keeps its records until the leader has advanced the log start offset.
 
 import (
 	"math"
 
+	"sluice/broker/config"
+	"sluice/broker/share/persister"
 	"sluice/protocol/ext/owntopic"
 	"sluice/protocol/topicpartition"
 	"sluice/replication/metadata"
@@ -14,9 +17,13 @@ import (
 
 // Needs is what the queues need, as of a sweep. It is immutable.
 type Needs struct {
+	// Image and Config are from before the sweep asked the coordinators.
+	Image   *metadata.Image
+	Config  *config.Broker
 	Started map[string]bool // the queues that read a topic
 	Topics  map[string]bool // the topics that they read
-	// From is the first offset that one of them needs, in the partitions that this broker leads.
+	// From is the first offset that one of them needs, in the partitions that this broker leads. It is at
+	// most the log end offset from before the sweep asked, since later records may be for a later queue.
 	From map[topicpartition.Key]int64
 }
 
@@ -29,28 +36,39 @@ func (l *Leader) Queued(topic string) bool {
 	switch {
 	case owntopic.Is(topic):
 		return false
-	case n == nil: // not every coordinator has answered since this broker's start
+	case n == nil: // not every queue's coordinator has answered since this broker's start
 		return l.AnyQueue()
 	}
-	// A queue that is new, or has lost its group, starts at the first record of its own topic.
-	return n.Topics[topic] || !n.Started[topic] && l.Config().IsQueue(l.Image(), topic)
+	return n.Topics[topic] || l.awaitsQueue(n, topic)
+}
+
+// awaitsQueue reports whether a topic's own queue is new or has lost its group. It starts at the first record.
+func (l *Leader) awaitsQueue(n *Needs, topic string) bool {
+	return !n.Started[topic] && l.Config().IsQueue(l.Image(), topic)
 }
 
 // NeededFrom returns the offset below which no queue needs a record of a partition.
 func (l *Leader) NeededFrom(topic string, id topicpartition.Key) int64 {
-	if !l.Queued(topic) {
+	if owntopic.Is(topic) || !l.AnyQueue() {
 		return math.MaxInt64
 	}
-	if n := l.needs.Load(); n != nil {
-		return n.From[id]
+	n, image := l.needs.Load(), l.Image()
+	if n == nil || n.From[id] == 0 || l.awaitsQueue(n, topic) {
+		return 0
 	}
-	return 0
+	// A shorter retention may have come with a new queue, and a restored topic has its old ID.
+	_, then, _ := persister.Locate(n.Image, id.TopicID, id.Index) // From has only its partitions
+	_, now, err := persister.Locate(image, id.TopicID, id.Index)
+	if err != nil || now.LeaderEpoch != then.LeaderEpoch || l.Config().Retention(image, topic) != n.Config.Retention(n.Image, topic) {
+		return 0
+	}
+	return n.From[id]
 }
 
 // AnyQueue reports whether any group is a queue.
 func (l *Leader) AnyQueue() bool {
-	for r, configs := range l.Image().ConfigResources() {
-		if r.Type == metadata.GroupResource && l.Config().Queue(configs) != nil {
+	for configs := range l.Image().ConfigsOfType(metadata.GroupResource) {
+		if l.Config().Queue(configs) != nil {
 			return true
 		}
 	}

@@ -64,14 +64,13 @@ func Predict(ctx context.Context, kafka *kgo.Client, c Change, now time.Time) (l
 	if err != nil {
 		return nil, err
 	}
-	queues, needed, err := findQueues(ctx, kafka, topics)
+	needed, err := findQueues(ctx, kafka, topics)
 	if err != nil {
 		return nil, err
 	}
 	// Topics that inherit their retention share their requests.
 	groups := map[transition][]string{}
 	for name, t := range described {
-		t.ownQueue = queues[name]
 		key := transition{before: t.limitsAfter(Change{}), startsCompaction: compactsAfter(t.configs, c) && !compactsAfter(t.configs, Change{})}
 		t.configs = slices.Concat(t.configs, inherited)
 		key.after = t.limitsAfter(c)
@@ -94,12 +93,10 @@ func Predict(ctx context.Context, kafka *kgo.Client, c Change, now time.Time) (l
 	return losses, nil
 }
 
-// RuleOf returns the rule of a topic. ownQueue says whether a queue has its name, or is about to.
-func RuleOf(ctx context.Context, kafka *kgo.Client, name string, ownQueue bool) (keep.Rule, error) {
+// RuleOf returns the rule of a topic.
+func RuleOf(ctx context.Context, kafka *kgo.Client, name string) (keep.Rule, error) {
 	described, err := describe(ctx, kafka, []string{name})
-	t := described[name]
-	t.ownQueue = ownQueue
-	return t.limitsAfter(Change{}).Rule, err
+	return described[name].limitsAfter(Change{}).Rule, err
 }
 
 func describe(ctx context.Context, kafka *kgo.Client, names []string) (map[string]topic, error) {

@@ -15,14 +15,14 @@ import (
 // offsets has one offset for each partition.
 type offsets map[topicpartition.Name]int64
 
-// findQueues returns the queues that use some topics, and the first offset that one of them has not finished.
-// It misses those that the user may not describe, so their jobs count as records that nothing holds.
-func findQueues(ctx context.Context, kafka *kgo.Client, topics []string) (names map[string]bool, needed offsets, _ error) {
+// findQueues returns the first offset that a queue has not finished, in the partitions of some topics.
+// It misses the queues that the user may not describe, so their jobs count as records that nothing holds.
+func findQueues(ctx context.Context, kafka *kgo.Client, topics []string) (offsets, error) {
 	list := kmsg.ListGroupsRequest{TypesFilter: []string{"share"}}
 	queuewire.Put(&list.UnknownTags, queuewire.Using{Topics: topics})
 	listed, err := list.RequestWith(ctx, kafka)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	var describe kmsg.DescribeConfigsRequest
 	for _, g := range listed.Groups {
@@ -31,29 +31,28 @@ func findQueues(ctx context.Context, kafka *kgo.Client, topics []string) (names 
 		}
 	}
 	if len(describe.Resources) == 0 {
-		return nil, nil, nil
+		return nil, nil
 	}
 	described, err := describe.RequestWith(ctx, kafka)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	names, needed = map[string]bool{}, offsets{}
 	var locate kmsg.DescribeShareGroupOffsetsRequest
 	for _, r := range described.Resources {
 		if slices.ContainsFunc(r.Configs, func(c kmsg.DescribeConfigsResponseResourceConfig) bool {
 			return strings.HasPrefix(c.Name, queuewire.GroupPrefix)
 		}) {
-			names[r.ResourceName] = true
 			locate.Groups = append(locate.Groups, kmsg.DescribeShareGroupOffsetsRequestGroup{GroupID: r.ResourceName})
 		}
 	}
-	if len(names) == 0 {
-		return nil, nil, nil
+	if len(locate.Groups) == 0 {
+		return nil, nil
 	}
 	located, err := locate.RequestWith(ctx, kafka)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
+	needed := offsets{}
 	for _, g := range located.Groups {
 		for _, t := range g.Topics {
 			for _, p := range t.Partitions {
@@ -64,5 +63,5 @@ func findQueues(ctx context.Context, kafka *kgo.Client, topics []string) (names 
 			}
 		}
 	}
-	return names, needed, nil
+	return needed, nil
 }

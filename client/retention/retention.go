@@ -90,9 +90,8 @@ type limits struct {
 
 // topic is what decides a topic's limits.
 type topic struct {
-	configs  []kadm.Config // the topic's, and then any of a broker's
-	builtIn  bool          // as report.OfBuiltInRetention
-	ownQueue bool
+	configs []kadm.Config // the topic's, and then any of a broker's
+	builtIn bool          // as report.OfBuiltInRetention
 }
 
 // limitsAfter returns the limits of a topic after a change that may be empty.
@@ -103,7 +102,7 @@ func (t topic) limitsAfter(c Change) limits {
 	own := t.ownAfter(c)
 	ms, factor, source := timeLimit.resolve(t.configs, c)
 	s := keep.Settings{
-		RetentionMs: limit(ms, factor), ChosenBy: keep.Brokers, OwnQueue: t.ownQueue,
+		RetentionMs: limit(ms, factor), ChosenBy: keep.Brokers,
 		FinishedMs: limit(own[queuewire.KeepFinishedMs], 1), Copy: own[mirror.MarkKey] != "",
 	}
 	// Without an edit, the source is the default also if the brokers set their time in another unit.

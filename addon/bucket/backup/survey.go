@@ -72,6 +72,7 @@ type Recoverable struct {
 	Heads map[int32]*Head
 	// Discarded has the segments after the cut of each partition in which a mirror has left no record.
 	Discarded map[int32][]*catalog.Segment
+	Queued    bool // a queue read the topic, or had its name
 
 	defaults         map[string]string // as in State
 	builtInRetention bool              // as in State
@@ -100,7 +101,8 @@ type Retention struct {
 // retention is the one that the topic had, and that a restore gives it.
 func (t *Recoverable) retention() Retention {
 	ms, _ := strconv.ParseInt(t.config("retention.ms"), 10, 64)
-	if t.Configs[queuewire.Owner] == t.Name && t.Configs["retention.ms"] == "" { // it deletes only finished jobs
+	waits, unchosen := t.Configs[queuewire.KeepUnfinished], t.Configs["retention.ms"] == "" || mirror.PinsBuiltInRetention(t.Configs)
+	if t.Queued && (strings.EqualFold(waits, "true") || waits == "" && unchosen) { // it deletes only finished jobs
 		ms = -1
 	}
 	inherited := t.builtInRetention && t.Configs["retention.ms"] == ""
@@ -361,10 +363,10 @@ func (s *Survey) ofSuccessor(c *catalog.Segment) bool {
 // chooseTopics joins the state's topics with those that only have segments. Such a topic was created
 // after the state, or deleted before it. It returns the folders of those that earlier clusters have left.
 func (s *Survey) chooseTopics(segments map[uuid.UUID][]*catalog.Segment) (unused []string) {
-	byName := map[string]*Recoverable{}
+	byName, queued := map[string]*Recoverable{}, s.State.queuedTopics()
 	for _, t := range s.State.Topics {
 		if s.Selection.includes(t.Name) {
-			byName[t.Name] = &Recoverable{Topic: t, defaults: s.State.Defaults, builtInRetention: s.State.BuiltInRetention}
+			byName[t.Name] = &Recoverable{Topic: t, Queued: queued[t.Name], defaults: s.State.Defaults, builtInRetention: s.State.BuiltInRetention}
 		}
 	}
 	newest := func(id uuid.UUID) *catalog.Segment { return segments[id][len(segments[id])-1] }

@@ -1,7 +1,8 @@
 package restore
 
 // A worker starts a queue that has no offsets at its first record, as soon as the partitions have leaders.
-// So a queue gets its offsets before that, or it would repeat its finished jobs.
+// So a queue gets its offsets before that, or it would repeat its finished jobs. Retention also
+// starts then, and spares only the jobs of the queues that have offsets in the topic.
 
 import (
 	"cmp"
@@ -16,41 +17,44 @@ import (
 	"sluice/replication/metadata"
 )
 
-// namesakeOffsets returns the stored offsets of each share group in the topic with its name. That is the
-// only topic on which a queue is started on demand.
-func (r *run) namesakeOffsets() map[string][]backup.Offset {
-	offsets := map[string][]backup.Offset{}
+// shareOffsets returns the stored offsets of the share groups, by topic and then by group.
+func (r *run) shareOffsets() map[string]map[string][]backup.Offset {
+	offsets := map[string]map[string][]backup.Offset{}
 	for _, g := range r.Store.Groups() {
+		if !g.Share {
+			continue
+		}
 		for _, o := range g.Offsets {
-			if g.Share && o.Topic == g.Name {
-				offsets[g.Name] = append(offsets[g.Name], o)
+			if offsets[o.Topic] == nil {
+				offsets[o.Topic] = map[string][]backup.Offset{}
 			}
+			offsets[o.Topic][g.Name] = append(offsets[o.Topic][g.Name], o)
 		}
 	}
 	return offsets
 }
 
-// startQueue starts the queue with a topic's name, if there is one. It only logs a failure, because
+// startQueue starts a share group on a topic, if it is a queue. It only logs a failure, because
 // run.groups tries again and reports it.
-func (r *run) startQueue(ctx context.Context, t *backup.Recoverable, offsets []backup.Offset) {
-	configs := r.Image().Configs(metadata.ConfigResource{Type: metadata.GroupResource, Name: t.Name})
-	if len(offsets) == 0 || r.Config().Queue(configs) == nil {
+func (r *run) startQueue(ctx context.Context, name string, t *backup.Recoverable, offsets []backup.Offset) {
+	configs := r.Image().Configs(metadata.ConfigResource{Type: metadata.GroupResource, Name: name})
+	if r.Config().Queue(configs) == nil {
 		return
 	}
-	err := retryStep(ctx, func(ctx context.Context) error { return refuseIfActive(r.sendStart(ctx, t, offsets)) })
+	err := retryStep(ctx, func(ctx context.Context) error { return refuseIfActive(r.sendStart(ctx, name, t, offsets)) })
 	if err != nil {
-		r.Log.Warn("cannot restore a queue's offsets before its records", zap.String("queue", t.Name), zap.Error(err))
+		r.Log.Warn("cannot restore a queue's offsets before its records", zap.String("queue", name), zap.Error(err))
 	}
 }
 
 // sendStart keeps any offsets that the queue has in the topic.
-func (r *run) sendStart(ctx context.Context, t *backup.Recoverable, offsets []backup.Offset) error {
+func (r *run) sendStart(ctx context.Context, name string, t *backup.Recoverable, offsets []backup.Offset) error {
 	topic := kmsg.AlterShareGroupOffsetsRequestTopic{Topic: t.Name}
 	for _, o := range offsets {
 		topic.Partitions = append(topic.Partitions, kmsg.AlterShareGroupOffsetsRequestTopicPartition{Partition: o.Partition, StartOffset: o.Offset})
 	}
 	queuewire.Put(&topic.UnknownTags, queuewire.Start{TopicID: t.ID})
-	request := kmsg.AlterShareGroupOffsetsRequest{GroupID: t.Name, Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{topic}}
+	request := kmsg.AlterShareGroupOffsetsRequest{GroupID: name, Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{topic}}
 	response, err := request.RequestWith(ctx, r.kafka)
 	if err != nil {
 		return err

@@ -193,9 +193,9 @@ func (s *Service) confirm(ctx context.Context, request backup.Request) (*backup.
 	}
 	if err == nil {
 		view := plan.View{Store: survey, OwnState: survey.Source != nil && survey.Source.Generation == own, Live: new(stateOf(s.Image())), NowMs: s.Clock.NowMs()}
-		view.Confirm(report, func(t backup.Topic) backup.Retention {
+		view.Confirm(report, func(t backup.Topic, queued bool) backup.Retention {
 			rule := s.Config().Retention(s.Image(), t.Name)
-			if s.Config().IsQueue(s.Image(), t.Name) {
+			if queued {
 				rule.RetentionMs = rule.JobsMs()
 			}
 			return backup.Retention{Ms: rule.RetentionMs, FromWrite: rule.RetainsFromWrite}

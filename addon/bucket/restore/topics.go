@@ -41,7 +41,7 @@ func (r *run) topics(ctx context.Context) error {
 		defer mu.Unlock()
 		r.Report.Add(loss)
 	}
-	queues := r.namesakeOffsets()
+	queues := r.shareOffsets()
 	failures := make([]error, len(r.Store.Topics))
 	var all errgroup.Group
 	all.SetLimit(backup.Parallel)
@@ -70,7 +70,7 @@ func (r *run) topics(ctx context.Context) error {
 	return nil
 }
 
-func (r *run) topic(ctx context.Context, t *backup.Recoverable, queue []backup.Offset, slots topicSlots) error {
+func (r *run) topic(ctx context.Context, t *backup.Recoverable, queues map[string][]backup.Offset, slots topicSlots) error {
 	if _, exists := r.Image().TopicByID(t.ID); exists {
 		if err := r.checkNotOverwritten(ctx, t); err != nil {
 			return err
@@ -79,7 +79,9 @@ func (r *run) topic(ctx context.Context, t *backup.Recoverable, queue []backup.O
 	if err := r.createTopic(ctx, t); err != nil {
 		return err
 	}
-	r.startQueue(ctx, t, queue)
+	for name, offsets := range queues {
+		r.startQueue(ctx, name, t, offsets)
+	}
 	free := slots.tiered
 	if len(t.Copies) > 0 {
 		free = slots.copied

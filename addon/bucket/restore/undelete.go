@@ -51,7 +51,7 @@ func (r *run) planUndeletion(ctx context.Context, v *view) (u undeletion, _ erro
 	if topic.Log.Delete {
 		keep.Ms, keep.Bytes = topic.Log.RetentionMs, topic.Log.RetentionBytes
 	}
-	if r.Config().IsQueue(r.Image(), v.head.Topic.Name) && topic.Log.WaitsForQueues {
+	if v.head.Topic.Queued && topic.Log.WaitsForQueues {
 		keep.Ms = -1
 	}
 	u.Undeletion = logplan.Undelete(l, remote, stored, from, keep)

@@ -33,6 +33,24 @@ func TestRestoredQueue_GetsItsOffsetsFromARepeatedRestore(t *testing.T) {
 	})
 }
 
+func TestRestoredQueue_KeepsItsOldJobsInASharedTopic(t *testing.T) {
+	atSite(t, 1, func(s *site) {
+		w := s.start(machine{})
+		w.apply("brokers: [{name: default, configs: {log.retention.ms: 10000}}]\n" +
+			"topics: [{name: events, configs: {" + tiered + "}}]\nqueues: [{name: jobs, topic: events}]")
+		w.fill("events", "a")
+		w.sleep(time.Minute)
+		w.deleteTopic("events")
+		w.settle()
+		report := w.restore("events")
+		w.Equal(report.Failures, "[]")
+		w.sleep(2 * time.Minute)
+		jobs, err := w.Queues.Describe(w.Context(), "jobs")
+		w.Must(err)
+		w.Equal(jobs.Total(), "1")
+	})
+}
+
 func restoreBesidePoller(t *testing.T, before func(*restoreWorld)) {
 	atSite(t, 1, func(s *site) {
 		w := s.start(machine{})

@@ -19,6 +19,7 @@ import (
 	"sluice/client"
 	"sluice/internal/units"
 	"sluice/protocol/ext/mirror"
+	"sluice/protocol/ext/queuewire"
 	"sluice/protocol/ext/report"
 	"sluice/replication/metadata"
 )
@@ -91,17 +92,24 @@ func (p *pass) sourceConfigs(ctx context.Context, kind kmsg.ConfigResourceType, 
 }
 
 // sourceTopicConfigs is describeConfigs for the source's topics. It adds mirror.FromWriteKey to a built-in
-// retention, whose value alone would make a copy delete a backfill.
+// retention, whose value alone would make a copy delete a backfill. The copy's then waits for queues too, so
+// it drops a queuewire.KeepUnfinished that is only implied, which would outrank a later retention.ms.
 func (p *pass) sourceTopicConfigs(ctx context.Context, names []string, keep func(kmsg.DescribeConfigsResponseResourceConfig) bool) map[string]describedConfigs {
 	all := describeConfigs(ctx, p.source, kmsg.ConfigResourceTypeTopic, names, keep)
 	unsure := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return all[name].configs["retention.ms"] != mirror.BuiltInRetentionMs })
-	reports := describeConfigs(ctx, p.source, kmsg.ConfigResourceTypeTopic, unsure, anyConfig, report.OfBuiltInRetention.Names()...)
+	unchosen := func(c kmsg.DescribeConfigsResponseResourceConfig) bool {
+		return c.Source != kmsg.ConfigSourceDynamicTopicConfig
+	}
+	reports := describeConfigs(ctx, p.source, kmsg.ConfigResourceTypeTopic, unsure, unchosen, append(report.OfBuiltInRetention.Names(), queuewire.KeepUnfinished)...)
 	for _, name := range unsure {
 		switch d := reports[name]; {
 		case d.err != nil && !hidesConfigs(d.err):
 			all[name] = describedConfigs{err: d.err}
 		case report.OfBuiltInRetention.In(d.configs):
 			all[name].configs[mirror.FromWriteKey] = "true"
+			if d.configs[queuewire.KeepUnfinished] != "" {
+				delete(all[name].configs, queuewire.KeepUnfinished)
+			}
 		}
 	}
 	return all

@@ -1,6 +1,7 @@
 package tests
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -35,6 +36,26 @@ func TestMirrorAudit_Queues(t *testing.T) {
 			l.Take(l.Worker("jobs", "jobs"), "a b", kgo.AckAccept)
 		})
 	}
+}
+
+func TestMirror_ACopyKeepsJobsUntilItGetsARetention(t *testing.T) {
+	t.Parallel()
+	runMirror(t, 1, func(l mirrorLink) {
+		startAfter := func(d time.Duration) int64 {
+			l.Must(l.Controls.AdvanceClock(l.Context(), d))
+			return l.SumOf(l.Admin.ListStartOffsets(l.Context(), "events"))
+		}
+		l.source.CreateQueue(queue.Spec{Name: "jobs", Topic: "events", Partitions: 1})
+		sendEach(l.source, "events", "a")
+		l.Pass(time.Minute)
+		l.create(".*")
+		l.Pass(time.Minute)
+		l.Equal(startAfter(8*24*time.Hour), "0")
+		l.switchOver(mirrors.Stop{Force: true})
+		l.Equal(startAfter(time.Hour), "0")
+		l.Set(kmsg.ConfigResourceTypeTopic, "events", "retention.ms", "1000")
+		l.Equal(startAfter(time.Hour), fmt.Sprint(l.SumOf(l.Admin.ListEndOffsets(l.Context(), "events"))))
+	})
 }
 
 // A delayed job holds the start offset, so the later ones are finished only in the share coordinator's state.

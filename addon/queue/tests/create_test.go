@@ -207,17 +207,6 @@ func TestCreate_KeepsUnfinishedJobsPastTheBrokersRetention(t *testing.T) {
 	}
 }
 
-func TestCreate_KeepsTheJobsOfANewSharedTopicForTheirTTL(t *testing.T) {
-	t.Parallel()
-	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
-		w.CreateQueue(queue.Spec{Name: "patient", Topic: "waits", TTL: 14 * day})
-		w.CreateQueue(queue.Spec{Name: "plain", Topic: "obeys"})
-		w.Send("waits", "job")
-		w.Send("obeys", "job")
-		w.Equal([]int64{startAfter(w, 10*day, "waits"), startAfter(w, time.Second, "obeys")}, "[0 1]")
-	}, "log.retention.hours=168")
-}
-
 func TestCreate_RefusesATopicWhoseRetentionIsTooShort(t *testing.T) {
 	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {

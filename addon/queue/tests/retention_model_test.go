@@ -60,13 +60,12 @@ func (m *keepModel) expired(t *keptTopic, offset int64, sure bool) bool {
 		d, err := time.ParseDuration(ms + "ms")
 		return err == nil && d >= 0 && time.Since(r.stamped) > d
 	}
-	_, own := t.queues[t.name]
 	var old, waits bool
 	switch {
 	case t.configs["retention.ms"] != "":
 		old = older(t.configs["retention.ms"])
 	case m.brokers != "":
-		old, waits = older(m.brokers), own
+		old, waits = older(m.brokers), true
 	default:
 		old, waits = time.Since(r.stamped) > week && time.Since(r.written) > week, true
 	}
@@ -116,7 +115,11 @@ func (m *keepModel) check() {
 		}
 		t.start = start
 		// Delete on ack leaves the active segment.
-		if most, want := m.mostSegments(t), len(t.records)-int(start)+1; most > want {
+		want := len(t.records) - int(start) + 1
+		if m.mostSegments(t) > want { // a follower deletes at its first check after the leader's
+			m.Pass(5 * time.Second)
+		}
+		if most := m.mostSegments(t); most > want {
 			m.Fatalf("a replica of %s has %d segments, want %d, after:\n%s", t.name, most, want, strings.Join(m.steps, "\n"))
 		}
 	}
@@ -147,8 +150,7 @@ func (m *keepModel) createTopic(name string, configs ...string) {
 	m.topics = append(m.topics, &keptTopic{name: name, configs: map[string]string{}, queues: map[string]int64{}, group: -1})
 }
 
-func (m *keepModel) send(t *keptTopic) {
-	age := time.Duration(m.random.IntN(2)) * 30 * day
+func (m *keepModel) send(t *keptTopic, age time.Duration) {
 	m.note("send two records to %s that are %v old", t.name, age)
 	for range 2 {
 		r := &kgo.Record{Topic: t.name, Value: []byte("job"), Timestamp: time.Now().Add(-age)}
@@ -158,8 +160,7 @@ func (m *keepModel) send(t *keptTopic) {
 	t.journaled = true
 }
 
-func (m *keepModel) toggleQueue(t *keptTopic) {
-	name := m.pick(t.name, "on-"+t.name)
+func (m *keepModel) toggleQueue(t *keptTopic, name string) {
 	if _, exists := t.queues[name]; exists {
 		m.note("delete queue %s", name)
 		m.Must(m.Queues.Delete(m.Context(), name))
@@ -293,9 +294,9 @@ func (m *keepModel) step() {
 	short, long := fmt.Sprint((2 * day).Milliseconds()), fmt.Sprint((10 * day).Milliseconds())
 	switch m.random.IntN(18) {
 	case 0, 1, 2, 3:
-		m.send(t)
+		m.send(t, time.Duration(m.random.IntN(2))*30*day)
 	case 4, 5:
-		m.toggleQueue(t)
+		m.toggleQueue(t, m.pick(t.name, "on-"+t.name))
 	case 6, 7:
 		m.work(t, m.pick(t.name, "on-"+t.name))
 	case 8:
@@ -348,7 +349,7 @@ func runKeepModel(t *testing.T, seed uint64, bucket brokertest.Bucket) {
 	m.createTopic("tiered", "remote.storage.enable=true", "local.retention.ms=1000", "sluice.remote.upload.max.age.ms=1000")
 	// Random steps soon choose a retention, so every run begins with a move within the built-in week.
 	for _, topic := range m.topics {
-		m.send(topic)
+		m.send(topic, time.Duration(m.random.IntN(2))*30*day)
 	}
 	m.check()
 	m.restartAfter(4*day, false)
@@ -358,6 +359,15 @@ func runKeepModel(t *testing.T, seed uint64, bucket brokertest.Bucket) {
 	m.check()
 	m.restartAfter(4*day, false)
 	m.check()
+
+	// Old jobs reach a new queue before any sweep has seen it.
+	m.configure(m.topics[0], "log.retention.ms", fmt.Sprint((2 * day).Milliseconds()))
+	for _, topic := range m.topics {
+		m.toggleQueue(topic, "on-"+topic.name)
+		m.send(topic, 30*day)
+	}
+	m.check()
+	m.configure(m.topics[0], "log.retention.ms", "")
 
 	for range 35 {
 		m.step()

@@ -57,6 +57,49 @@ func TestRetention_OfAnExistingTopic(t *testing.T) {
 	}
 }
 
+func TestRetention_OfTheBrokersWaitsForAQueueAndTheTopicsDoesNot(t *testing.T) {
+	t.Parallel()
+	for _, ttl := range []time.Duration{0, 3 * week} { // without one, it may be set later
+		brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+			w.CreateQueue(queue.Spec{Name: "q", Topic: "events", TTL: ttl})
+			w.Send("events", "job")
+			w.Equal(startAfter(w, 2*week, "events"), "0")
+			w.Set(kmsg.ConfigResourceTypeTopic, "events", "retention.ms", "3600000")
+			w.Equal(startAfter(w, time.Second, "events"), "1")
+		}, "log.retention.hours=168")
+	}
+}
+
+// In each case the last sweep has found that no queue reads the topic.
+func TestRetention_KeepsTheJobsOfANewQueue(t *testing.T) {
+	t.Parallel()
+	for name, expire := range map[string]func(*brokertest.Cluster){
+		"old jobs arrive": func(w *brokertest.Cluster) {
+			w.Must(w.Kafka.ProduceSync(w.Context(), &kgo.Record{Topic: "empty", Timestamp: time.Now().Add(-2 * week)}).FirstErr())
+		},
+		"the retention gets shorter": func(w *brokertest.Cluster) {
+			w.Set(kmsg.ConfigResourceTypeBroker, "", "log.retention.ms", "1000")
+		},
+		"the clock advances": func(w *brokertest.Cluster) { w.Must(w.Controls.AdvanceClock(w.Context(), 2*week)) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+				w.CreateTopic("empty", 1)
+				w.CreateTopic("filled", 1)
+				w.Send("filled", "job")
+				w.CreateQueue(queue.Spec{Name: "earlier"})
+				w.Pass(31 * time.Second)
+				for _, topic := range []string{"empty", "filled"} {
+					w.CreateQueue(queue.Spec{Name: "on-" + topic, Topic: topic, FromBeginning: true})
+				}
+				expire(w)
+				w.Pass(time.Minute)
+				w.Equal(w.SumOf(w.Admin.ListStartOffsets(w.Context(), "empty", "filled")), "0")
+			}, "log.retention.hours=168", "log.retention.check.interval.ms=100", "log.initial.task.delay.ms=0", "sluice.queue.sweep.interval.ms=30000")
+		})
+	}
+}
+
 func TestRetention_AppliesAgainWithoutTheQueue(t *testing.T) {
 	t.Parallel()
 	for _, topic := range []string{"", "events"} {

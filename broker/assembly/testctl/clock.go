@@ -40,6 +40,9 @@ func (c *Controls) AdvanceClock(ctx context.Context, d time.Duration) error {
 		if err != nil {
 			return err
 		}
+		for _, n := range c.reachable() { // the advance starts a retention check, which must know the newest queue
+			err = errors.Join(err, pollUntil(ctx, func() error { return n.Sweeper().SweepNow(ctx) }))
+		}
 		c.aging.Lock()
 		for _, n := range c.host.Nodes() {
 			if n.Running() {

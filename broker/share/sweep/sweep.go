@@ -12,7 +12,6 @@ package sweep
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -47,7 +46,7 @@ type Sweeper struct {
 	// laggards holds, for each partition, the group that delete on ack waited for in the last
 	// complete sweep. noteLaggards replaces it.
 	laggards map[topicpartition.Key]laggard
-	needs    *share.Needs // the leader's; noteNeeds replaces it
+	needs    *share.Needs // the leader's; publish replaces it
 	wasIdle  bool         // the last result of allIdle
 	last     lastSweep    // noteSweep updates it
 }
@@ -119,8 +118,12 @@ func (s *Sweeper) sweep(ctx context.Context, complete bool) (used bool, _ error)
 	onAck := s.deletingOnAck(image) // only those wait for groups other than queues, which are always listed
 	if len(onAck) == 0 && !l.AnyQueue() {
 		s.noteLaggards(nil)
-		s.noteNeeds(&share.Needs{}, nil)
+		s.publish(&share.Needs{})
 		return false, nil
+	}
+	var needs *share.Needs // nil unless complete
+	if complete {
+		needs = s.beginNeeds(image)
 	}
 	bounded, cancel := context.WithTimeout(ctx, readersTimeout)
 	readers, incomplete := s.listReaders(bounded, onAck)
@@ -136,9 +139,8 @@ func (s *Sweeper) sweep(ctx context.Context, complete bool) (used bool, _ error)
 		_, due[i].onAck = slices.BinarySearch(onAck, p.name)
 	}
 	if incomplete != nil {
-		// The silent coordinator's queues stay as they were, so the topics without one go on expiring.
-		if s.needs != nil {
-			s.noteNeeds(&share.Needs{Started: s.needs.Started, Topics: s.needs.Topics}, readers)
+		if complete {
+			s.noteSomeNeeds(needs, readers)
 		}
 		return true, incomplete
 	}
@@ -147,25 +149,12 @@ func (s *Sweeper) sweep(ctx context.Context, complete bool) (used bool, _ error)
 		return true, err
 	}
 	neededFrom, err := s.trimAll(ctx, due)
-	s.noteNeeds(&share.Needs{From: neededFrom}, readers)
+	s.addQueues(needs, readers, neededFrom)
+	s.publish(needs)
 	if err == nil {
 		s.noteSweep(image, due)
 	}
 	return true, err
-}
-
-// noteNeeds publishes some needs, and those of the queues among the readers.
-func (s *Sweeper) noteNeeds(known *share.Needs, readers []group.Reader) {
-	l := s.leader
-	s.needs = &share.Needs{Started: map[string]bool{}, Topics: map[string]bool{}, From: known.From}
-	maps.Copy(s.needs.Started, known.Started)
-	maps.Copy(s.needs.Topics, known.Topics)
-	for _, r := range readers {
-		if r.Share && l.Config().IsQueue(l.Image(), string(r.Group)) {
-			s.needs.Started[string(r.Group)], s.needs.Topics[r.Topic] = true, true
-		}
-	}
-	l.SetNeeds(s.needs)
 }
 
 // ledPartitions returns the partitions that a broker leads, of the readers' topics.

@@ -18,7 +18,6 @@ const (
 type Settings struct {
 	RetentionMs int64 // the effective retention.ms; negative for none
 	ChosenBy    Chooser
-	OwnQueue    bool  // a queue has the topic's name
 	Waits       *bool // sluice.retention.waits.for.queues; nil if unset
 	FinishedMs  int64 // sluice.finished.retention.ms; negative for none
 	Copy        bool  // a mirror writes the topic
@@ -36,7 +35,7 @@ type Rule struct {
 func Of(s Settings) Rule {
 	r := Rule{RetentionMs: s.RetentionMs, RetainsFromWrite: s.ChosenBy == Nobody}
 	// Most server.properties set a retention time, and whoever wrote it did not think of jobs.
-	r.WaitsForQueues = s.ChosenBy == Nobody || s.ChosenBy == Brokers && s.OwnQueue
+	r.WaitsForQueues = s.ChosenBy != Topic
 	if s.Waits != nil {
 		r.WaitsForQueues = *s.Waits
 	}

@@ -10,17 +10,16 @@ func TestRule(t *testing.T) {
 		change func(*Settings)
 		goes   [3]bool // finished, job, backfill
 	}{
-		"built in":              {func(*Settings) {}, [3]bool{true, false, false}},
-		"the brokers'":          {func(s *Settings) { s.ChosenBy = Brokers }, [3]bool{true, true, true}},
-		"the brokers', a queue": {func(s *Settings) { s.ChosenBy, s.OwnQueue = Brokers, true }, [3]bool{true, false, true}},
-		"the topic's, a queue":  {func(s *Settings) { s.ChosenBy, s.OwnQueue = Topic, true }, [3]bool{true, true, true}},
-		"told to wait":          {func(s *Settings) { s.ChosenBy, s.Waits = Topic, new(true) }, [3]bool{true, false, true}},
-		"told not to wait":      {func(s *Settings) { s.Waits = new(false) }, [3]bool{true, true, false}},
-		"a copy that waits":     {func(s *Settings) { s.Copy, s.Waits, s.FinishedMs = true, new(true), limit }, [3]bool{}},
-		"another copy":          {func(s *Settings) { s.Copy, s.Waits = true, new(false) }, [3]bool{true, true, false}},
+		"built in":          {func(*Settings) {}, [3]bool{true, false, false}},
+		"the brokers'":      {func(s *Settings) { s.ChosenBy = Brokers }, [3]bool{true, false, true}},
+		"the topic's":       {func(s *Settings) { s.ChosenBy = Topic }, [3]bool{true, true, true}},
+		"told to wait":      {func(s *Settings) { s.ChosenBy, s.Waits = Topic, new(true) }, [3]bool{true, false, true}},
+		"told not to wait":  {func(s *Settings) { s.Waits = new(false) }, [3]bool{true, true, false}},
+		"a copy that waits": {func(s *Settings) { s.Copy, s.Waits, s.FinishedMs = true, new(true), limit }, [3]bool{}},
+		"another copy":      {func(s *Settings) { s.Copy, s.Waits = true, new(false) }, [3]bool{true, true, false}},
 		// What release 0.10 has stored on the topics that its queues created.
 		"a finished retention": {func(s *Settings) { s.ChosenBy, s.RetentionMs, s.FinishedMs = Topic, -1, limit }, [3]bool{true, false, true}},
-		"none":                 {func(s *Settings) { s.ChosenBy, s.RetentionMs, s.OwnQueue = Topic, -1, true }, [3]bool{}},
+		"none":                 {func(s *Settings) { s.ChosenBy, s.RetentionMs = Topic, -1 }, [3]bool{}},
 	} {
 		s := Settings{RetentionMs: limit, FinishedMs: -1}
 		test.change(&s)

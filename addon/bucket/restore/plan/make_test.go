@@ -185,7 +185,7 @@ func runRestore(t *testing.T, d *datadriven.TestData) (lines []string) {
 func runConfirm(t *testing.T, d *datadriven.TestData) []string {
 	v, r := viewOf(t, d), backup.NewReport()
 	v.NowMs = 100
-	v.Confirm(r, func(topic backup.Topic) backup.Retention {
+	v.Confirm(r, func(topic backup.Topic, _ bool) backup.Retention {
 		return backup.Retention{Ms: map[string]int64{"old": 1}[topic.Name]}
 	})
 	return append(r.Losses, fmt.Sprint("damage: ", len(r.Damage)))

@@ -12,7 +12,6 @@ import (
 	"sluice/addon/bucket/backup"
 	"sluice/protocol/ext/mirror"
 	"sluice/protocol/ext/queuewire"
-	"sluice/protocol/logrecord"
 )
 
 // LifetimeKeys are the topic configs that decide when a record is deleted, or backed up.
@@ -30,13 +29,7 @@ func weakensBackup(key, old string) bool { return key == uploadMaxAgeKey && old 
 // keepRetention gives each topic that the cluster lacks the lifetime that its records had. It precedes the
 // report, which then describes the result.
 func (p *Plan) keepRetention() {
-	survey, records := p.Store, p.Store.Records()
-	defaults, queues := p.Defaults(records), map[string]bool{}
-	for _, record := range records {
-		if c, is := record.(*logrecord.ConfigRecord); is && strings.HasPrefix(c.Name, queuewire.GroupPrefix) {
-			queues[c.ResourceName] = true
-		}
-	}
+	survey, defaults := p.Store, p.Defaults(p.Store.Records())
 	changed := map[string][]string{} // the topics, by KEY=VALUE
 	for _, t := range survey.Topics {
 		if p.exists(t) {
@@ -60,9 +53,9 @@ func (p *Plan) keepRetention() {
 				changed[key+"="+value] = append(changed[key+"="+value], t.Name)
 			}
 		}
-		// The old brokers' retention time spared the jobs of a queue's own topic, and the topic's would not.
+		// The old brokers' retention time spared the jobs of the topic's queues, and the topic's would not.
 		chosen := configs["retention.ms"] != t.Configs["retention.ms"] && !mirror.PinsBuiltInRetention(configs)
-		if queues[t.Name] && chosen && configs[queuewire.KeepUnfinished] == "" {
+		if t.Queued && chosen && configs[queuewire.KeepUnfinished] == "" {
 			configs[queuewire.KeepUnfinished] = "true"
 		}
 		t.Configs = configs
@@ -97,13 +90,13 @@ func assumeDefaults(t *backup.Recoverable, defaults map[string]string, nowMs int
 }
 
 // Confirm reports what a confirmation lets retention delete, and what an unfinished restore leaves behind.
-func (v *View) Confirm(report *backup.Report, retention func(backup.Topic) backup.Retention) {
+func (v *View) Confirm(report *backup.Report, retention func(live backup.Topic, queued bool) backup.Retention) {
 	live := topicsByID(v.Live)
 	var absent []string
 	for _, t := range v.Store.Topics {
 		if topic, exists := live[t.ID]; !exists {
 			absent = append(absent, t.Name)
-		} else if t.Expired(retention(topic), v.NowMs) {
+		} else if t.Expired(retention(topic, t.Queued), v.NowMs) {
 			report.Lose("the segments of topic %s that are older than its retention.ms", t.Name)
 		}
 	}
