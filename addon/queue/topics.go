@@ -134,7 +134,7 @@ func (s *Spec) longestWait() time.Duration {
 // checkRetention fails if an existing topic would delete records before their TTL or delay ends.
 func (c *creation) checkRetention(ctx context.Context, topic foundTopic) error {
 	longestMs := c.spec.longestWait().Milliseconds()
-	if longestMs == 0 || topic.denied != nil {
+	if longestMs == 0 || len(topic.configs) == 0 { // the caller may not read them
 		return nil
 	}
 	name := c.parts.Topic

@@ -42,10 +42,22 @@ func TestRestoredQueue_KeepsItsOldJobsInASharedTopic(t *testing.T) {
 		w.sleep(time.Minute)
 		w.deleteTopic("events")
 		w.settle()
-		report := w.restore("events")
-		w.Equal(report.Failures, "[]")
-		w.sleep(2 * time.Minute)
+		var restoring sync.WaitGroup
+		restoring.Go(func() { w.Equal(w.restore("events").Failures, "[]") })
+		for range retry.Every(time.Millisecond).Loop(w.Context()) { // retention starts with the leader
+			request := kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new("events")}}}
+			response, err := request.RequestWith(w.Context(), w.Kafka)
+			w.Must(err)
+			if partitions := response.Topics[0].Partitions; len(partitions) > 0 && partitions[0].Leader >= 0 {
+				break
+			}
+		}
 		jobs, err := w.Queues.Describe(w.Context(), "jobs")
+		restoring.Wait()
+		w.Must(err)
+		w.Equal(jobs.Total(), "1")
+		w.sleep(2 * time.Minute)
+		jobs, err = w.Queues.Describe(w.Context(), "jobs")
 		w.Must(err)
 		w.Equal(jobs.Total(), "1")
 	})

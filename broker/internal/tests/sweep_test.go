@@ -139,6 +139,25 @@ func TestRetention_ASilentCoordinatorHoldsOnlyTheTopicsOfQueues(t *testing.T) {
 	}, "offsets.topic.replication.factor=1", "log.retention.check.interval.ms=5000")
 }
 
+func TestRetention_ASilentCoordinatorMayHaveAQueueThatNoSweepHasSeen(t *testing.T) {
+	t.Parallel()
+	brokertest.Run(t, 3, func(w *brokertest.Cluster) {
+		w.Must(w.Admin.CreateTopics(w.Context(), 1, 3, nil, "t"))
+		w.Converge()
+		w.CreateQueue(queue.Spec{Name: "earlier", NoDeadLetters: true})
+		w.Pass(time.Second)
+		w.CreateQueue(queue.Spec{Name: "q", Topic: "t", NoDeadLetters: true})
+		w.Send("t", "0")
+		silent := w.Admin.FindGroupCoordinators(w.Context(), "q")["q"].NodeID - 1
+		running := w.Addresses()[(silent+1)%3]
+		w.Must(w.Nodes[silent].Stop(w.Context()))
+		w.Converge()
+		w.Admin = kadm.NewClient(w.Client(kgo.SeedBrokers(running)))
+		w.Pass(2 * time.Minute)
+		wantLogStart(w, "0")
+	}, "offsets.topic.replication.factor=1", "log.retention.ms=60000", "log.retention.check.interval.ms=5000")
+}
+
 // A share group that never got a record would start again at the end of the log.
 func TestDeleteOnAck_IgnoresAGroupThatNeedsNothing(t *testing.T) {
 	t.Parallel()
