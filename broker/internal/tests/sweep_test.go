@@ -232,6 +232,32 @@ func TestDeleteOnAck_TheDoctorNamesAStrayReader(t *testing.T) {
 	}, "authorizer.class.name="+config.StandardAuthorizer, "allow.everyone.if.no.acl.found=true")
 }
 
+func TestRetention_TheDoctorNamesAQueueThatHoldsIt(t *testing.T) {
+	t.Parallel()
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		findsAfter := func(d time.Duration, text string) bool {
+			w.Must(w.Controls.AdvanceClock(w.Context(), d))
+			w.Pass(time.Minute)
+			return doctorFinds(w, text)
+		}
+		w.CreateTopic("t", 1)
+		w.CreateQueue(queue.Spec{Name: "forgotten", Topic: "t", Delay: 2 * time.Hour})
+		w.Send("t", "0", "1")
+		w.Equal(findsAfter(2*time.Hour, "queue-holds-retention"), "false") // the job has only just become due
+		w.Equal(findsAfter(2*time.Hour, "topic t waits for queue forgotten"), "true")
+
+		hide := kadm.NewACLs().Groups("forgotten").Allow("User:other").Operations(kadm.OpRead).ResourcePatternType(kadm.ACLPatternLiteral)
+		w.Must(w.Admin.CreateACLs(w.Context(), hide))
+		w.Converge()
+		w.Equal([]bool{doctorFinds(w, "queue-holds-retention"), doctorFinds(w, "forgotten")}, "[true false]")
+
+		w.Must(w.Admin.AlterTopicConfigs(w.Context(), []kadm.AlterConfig{{Name: queuewire.KeepUnfinished, Value: new("false")}}, "t"))
+		w.Converge()
+		w.Equal(findsAfter(time.Second, "queue-holds-retention"), "false")
+		wantLogStart(w, "2")
+	}, "log.retention.hours=1", "authorizer.class.name="+config.StandardAuthorizer, "allow.everyone.if.no.acl.found=true")
+}
+
 func TestKeepFinished_DeletesOldRecordsThatNoQueueNeeds(t *testing.T) {
 	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
