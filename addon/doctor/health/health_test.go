@@ -82,7 +82,7 @@ func TestCheck(t *testing.T) {
 }
 
 func TestFullDisk_AdviceFollowsTheUploads(t *testing.T) {
-	for lag, want := range map[string]string{"0": "lower retention.bytes", "1000": "do not lower the retention"} {
+	for lag, want := range map[string]string{"0": "lower a topic's retention.bytes", "1000": "do not lower the retention"} {
 		b := Broker{Configs: map[string]string{tieredLagBytes: lag}, Directories: []Directory{{FreeBytes: 1}}}
 		if found := Check(Cluster{HasController: true, Brokers: []Broker{b}}); len(found) != 1 || !strings.Contains(found[0].Change, want) {
 			t.Errorf("with %s bytes to upload: %v", lag, found)
