@@ -2,8 +2,8 @@
 // through it, so that all of them accept the same forms.
 //
 // A UTF-8 byte order mark (BOM) is dropped, UTF-16 with a BOM becomes UTF-8, and CRLF becomes LF.
-// UTF-32, and UTF-16 that is cut off, are errors. Other malformed UTF-16 becomes U+FFFD. All other
-// bytes pass through, whether or not they are valid UTF-8.
+// Little-endian UTF-32, and UTF-16 that is cut off, are errors. Other malformed UTF-16 becomes U+FFFD.
+// All other bytes pass through, whether or not they are valid UTF-8.
 package textfile
 
 import (

@@ -116,7 +116,7 @@ func stopped(topics []string) (text string) {
 	return text
 }
 
-// restoreReplicas returns the next step for partitions that lack replicas in sync.
+// restoreReplicas returns the next step for partitions with too few in-sync replicas.
 func (c Cluster) restoreReplicas() string {
 	var former, tooWide []string
 	for _, id := range c.Down() {
