@@ -93,7 +93,7 @@ the members of every type of group [join again](../guides/groups.md#restarting-t
 
 - Without `+"`advertised.listeners`"+`, a listener on all interfaces advertises to each client an address that it can reach: [Addresses](../start/usage.md#addresses).
 - Unless they are set, new and internal topics get up to three replicas, and three need two in sync: [Default replicas](../operate/durability.md#default-replicas).
-- A write is [synced](../operate/durability.md#syncing) before it is acknowledged, and `+"`acks=1`"+` [waits for the in-sync replicas](../operate/durability.md#acks1).
+- A write is [synced](durability.md#syncing) before it is acknowledged, and `+"`acks=1`"+` [waits for the in-sync replicas](durability.md#acks1).
 - Unless a retention time is set, a record stays for a week after its write too, and until queues have finished it: [Retention](../start/usage.md#retention).
 - Unless `+"`offsets.retention.minutes`"+` is set, an idle offset stays as long as its records: [Consumer groups](../guides/groups.md#consumer-groups).
 - Topic creation, explicit or automatic, responds only once the partitions are writable.

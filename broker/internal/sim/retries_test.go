@@ -61,7 +61,7 @@ func (h *history) retryLastBatches(n *node, p int, r *replica.Replica, epoch rec
 			}
 			neverCopied := func(s skipped) bool { return s.partition == p && s.from <= offset && offset < s.to }
 			if x.batch.LastSequence() != state.LastSequence && slices.ContainsFunc(n.skipped, neverCopied) {
-				continue // docs/operate/durability.md names this limit
+				continue // docs/reference/durability.md names this limit
 			}
 			info, err := log.AppendAsLeader(slices.Clone(x.batch), epoch, record.Client, h.nowMs)
 			if log.Stopped() == nil && (err != nil || !info.Duplicate || info.BaseOffset != offset) {

@@ -42,7 +42,7 @@ func (c damageCell) String() string { return path.Join(c.role, c.stop, c.fileTyp
 // TestDamageMatrix damages one file, starts the cluster and compares what clients see with what
 // they saw before. Three nodes must serve the same data, and so must the damaged node once it
 // leads. A single node must serve the same data or name the file. The only exceptions are those
-// that docs/operate/durability.md lists as undetectable.
+// that docs/reference/durability.md lists as undetectable.
 //
 // The stops "accepted" and "restored" make the damage the second fault of its node. In a third of
 // the cells, the damaged node also runs on a full disk first.
@@ -71,7 +71,7 @@ func TestDamageMatrix(t *testing.T) {
 	}
 	for _, e := range exceptions {
 		if e.ran && !e.needed && !strings.Contains(flag.Lookup("test.run").Value.String(), "/") {
-			t.Errorf("docs/operate/durability.md lists %s as undetectable, but all those cells pass", e.cells)
+			t.Errorf("docs/reference/durability.md lists %s as undetectable, but all those cells pass", e.cells)
 		}
 	}
 }
@@ -274,14 +274,14 @@ func filesByType(contents map[string][]byte) map[string][]string {
 	return types
 }
 
-// undetectable is a row of the table of undetectable cells in docs/operate/durability.md.
+// undetectable is a row of the table of undetectable cells in docs/reference/durability.md.
 type undetectable struct {
 	cells       *regexp.Regexp
 	ran, needed bool
 }
 
 func undetectableCells(t *testing.T) (rows []*undetectable) {
-	page, err := os.ReadFile("../../../docs/operate/durability.md")
+	page, err := os.ReadFile("../../../docs/reference/durability.md")
 	if err != nil {
 		t.Fatal(err)
 	}
