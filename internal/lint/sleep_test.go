@@ -16,28 +16,28 @@ import (
 
 // allowedSleeps counts the sleeps that are a test's input and not a wait for an event.
 var allowedSleeps = map[string]int{
-	"broker/internal/wholenode/damaged_fetch_test.go": 2, // in the bubble of runLossCluster
-	"broker/internal/tests/share_silent_test.go":      1, // the duration of a job, in brokertest's bubble
-	"cmd/sluice/slow_bucket_test.go":                  1, // the latency of the bucket
-	"compat-tests/clients/application_test.go":        1, // the pace of retries
-	"compat-tests/clients/deployment_test.go":         1, // the pace of a producer
-	"compat-tests/clients/events_test.go":             3, // the durations of the pauses, and the pace of a coordinator's moves
-	"compat-tests/clients/relay_test.go":              1, // the injected delay of a request
-	"compat-tests/cluster/delay_linux_test.go":        1, // the injected delay of a packet
-	"compat-tests/cluster/device_linux_test.go":       1, // the pace of a program that fills a disk
-	"compat-tests/cluster/failover_clients_test.go":   1, // the time in which all clients must make progress
-	"compat-tests/cluster/fleet_audits_test.go":       2, // the pace of large requests, and the time in which nothing may move
-	"compat-tests/cluster/hundred_test.go":            1, // a measurement without faults
-	"compat-tests/cluster/mirror_linux_test.go":       2, // the pace of a producer, and the injected delay of a packet
-	"compat-tests/cluster/steady_linux_test.go":       2, // the durations of the disturbances
-	"compat-tests/cluster/vanish_test.go":             2, // the quiet time before a fault, and the start of a measurement
-	"compat-tests/cluster/nemesis_test.go":            1, // the random duration of an injected fault
-	"compat-tests/cluster/sqs_ledger_test.go":         2, // the pace of the clients' requests and retries
-	"compat-tests/queues/pace_test.go":                1, // the duration of a job
-	"compat-tests/registry/bench_test.go":             1, // the idle time before a measurement of memory
-	"compat-tests/tiered/bench_store_test.go":         2, // the store's latency and rate
-	"compat-tests/tiered/bench_latency_test.go":       2, // the pace of a consumer, and a measurement without load
-	"addon/queue/tests/work_test.go":                  1, // the duration of a job, in brokertest's bubble
+	"broker/internal/tests/damaged_fetch_test.go":   2, // in the bubble of runLossCluster
+	"broker/internal/tests/share_silent_test.go":    1, // the duration of a job, in brokertest's bubble
+	"cmd/sluice/slow_bucket_test.go":                1, // the latency of the bucket
+	"compat-tests/clients/application_test.go":      1, // the pace of retries
+	"compat-tests/clients/deployment_test.go":       1, // the pace of a producer
+	"compat-tests/clients/events_test.go":           3, // the durations of the pauses, and the pace of a coordinator's moves
+	"compat-tests/clients/relay_test.go":            1, // the injected delay of a request
+	"compat-tests/cluster/delay_linux_test.go":      1, // the injected delay of a packet
+	"compat-tests/cluster/device_linux_test.go":     1, // the pace of a program that fills a disk
+	"compat-tests/cluster/failover_clients_test.go": 1, // the time in which all clients must make progress
+	"compat-tests/cluster/fleet_audits_test.go":     2, // the pace of large requests, and the time in which nothing may move
+	"compat-tests/cluster/hundred_test.go":          1, // a measurement without faults
+	"compat-tests/cluster/mirror_linux_test.go":     2, // the pace of a producer, and the injected delay of a packet
+	"compat-tests/cluster/steady_linux_test.go":     2, // the durations of the disturbances
+	"compat-tests/cluster/vanish_test.go":           2, // the quiet time before a fault, and the start of a measurement
+	"compat-tests/cluster/nemesis_test.go":          1, // the random duration of an injected fault
+	"compat-tests/cluster/sqs_ledger_test.go":       2, // the pace of the clients' requests and retries
+	"compat-tests/queues/pace_test.go":              1, // the duration of a job
+	"compat-tests/registry/bench_test.go":           1, // the idle time before a measurement of memory
+	"compat-tests/tiered/bench_store_test.go":       2, // the store's latency and rate
+	"compat-tests/tiered/bench_latency_test.go":     2, // the pace of a consumer, and a measurement without load
+	"addon/queue/tests/work_test.go":                1, // the duration of a job, in brokertest's bubble
 }
 
 // TestNoSleepingTests rejects tests that sleep on the real clock. Files that import

@@ -18,8 +18,8 @@ var outerTests = []struct {
 	dirs     []string // $1 stands for the first submatch
 }{
 	{regexp.MustCompile(`^(addon/[^/]+|client)(/.*)?$`), []string{"$1/tests", "cmd/sluice"}},
-	{regexp.MustCompile(`^broker/assembly(/.*)?$`), []string{"broker", "broker/internal/wholenode"}},
-	{regexp.MustCompile(`^broker/(addon|afterloss|api|backend|node|peer|security|server|service|share|testhook|txnflow|web)(/.*)?$`), []string{"broker/internal/tests", "broker/internal/wholenode"}},
+	{regexp.MustCompile(`^broker/assembly(/.*)?$`), []string{"broker", "broker/internal/tests"}},
+	{regexp.MustCompile(`^broker/(addon|afterloss|api|backend|node|peer|security|server|service|share|testhook|txnflow|web)(/.*)?$`), []string{"broker/internal/tests"}},
 	{regexp.MustCompile(`^cmd/sluice/.*$`), []string{"cmd/sluice"}},
 }
 

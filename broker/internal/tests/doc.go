@@ -1,5 +1,5 @@
-// Package tests tests the broker's services from outside, on clusters from broker/brokertest. A
-// file's name begins with its subject, such as refusals or share. Each add-on has its own such package.
+// Package tests tests whole nodes from outside, most on clusters from broker/brokertest. A file's
+// name begins with its subject, such as refusals or share. Each add-on has its own such package.
 //
 // They share one package because each test binary links the whole broker, and because a test beside
 // a service's own would make Go compile every package between the service and the broker again.

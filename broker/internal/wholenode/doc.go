@@ -1,2 +1,0 @@
-// Package wholenode has the tests that start nodes through package broker, and use only its names and clients.
-package wholenode
