@@ -85,12 +85,8 @@ func (w Writer) cellsOf(d recordjson.Decoded, part schemas.Part) (cell, format s
 	data := *part.Of(d.Record)
 	switch origin := d.Schema(part); {
 	case origin != nil:
-		var compact bytes.Buffer
-		if err := json.Compact(&compact, data); err != nil {
-			return "", "", err
-		}
 		described, err := json.Marshal(origin)
-		return compact.String(), string(described), err
+		return string(data), string(described), err
 	case data == nil && part == schemas.Value:
 		return "", formatNull, nil
 	case data != nil && len(data) == 0 && part == schemas.Key:

@@ -7,7 +7,6 @@ import (
 	"encoding/json/v2"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -53,13 +52,13 @@ func advise(line []byte, err error) error {
 
 // jsonInput is a Line that also accepts the forms that people write by hand.
 type jsonInput struct {
-	Key         once[jsontext.Value] `json:"key"`
-	KeyBase64   once[[]byte]         `json:"keyBase64"`
-	Value       once[jsontext.Value] `json:"value"`
-	ValueBase64 once[[]byte]         `json:"valueBase64"`
-	Headers     once[inputHeaders]   `json:"headers"`
-	Timestamp   once[jsonText]       `json:"timestamp"`
-	Partition   once[*int32]         `json:"partition"`
+	Key         once[sourceText]   `json:"key"`
+	KeyBase64   once[[]byte]       `json:"keyBase64"`
+	Value       once[sourceText]   `json:"value"`
+	ValueBase64 once[[]byte]       `json:"valueBase64"`
+	Headers     once[inputHeaders] `json:"headers"`
+	Timestamp   once[jsonText]     `json:"timestamp"`
+	Partition   once[*int32]       `json:"partition"`
 
 	// `consume --decode` prints these.
 	KeySchema   once[*schemas.Origin] `json:"keySchema"`
@@ -82,6 +81,9 @@ func (o *once[T]) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 		return errors.Join(d.SkipValue(), jsontext.ErrDuplicateName)
 	}
 	o.given = true
+	if self, ok := any(&o.value).(json.UnmarshalerFrom); ok { // reflection would take a fifth of a line's time
+		return self.UnmarshalJSONFrom(d)
+	}
 	return json.UnmarshalDecode(d, &o.value)
 }
 
@@ -90,21 +92,37 @@ type origin struct{}
 
 func (*origin) UnmarshalJSONFrom(d *jsontext.Decoder) error { return d.SkipValue() }
 
+// sourceText is a JSON value as the line spells it, or nil if the line lacks it.
+type sourceText []byte
+
+func (s sourceText) kind() jsontext.Kind { return jsontext.Value(s).Kind() }
+
+func (s *sourceText) UnmarshalJSONFrom(d *jsontext.Decoder) error {
+	source, err := d.ReadValue()
+	*s = bytes.Clone(source)
+	return err
+}
+
 // jsonText is the content of a JSON string, nil for null, or the source text of any other value.
 type jsonText []byte
 
-func textOf(source jsontext.Value) (jsonText, error) {
-	switch source.Kind() {
+func (s sourceText) text() (jsonText, error) {
+	switch s.kind() {
 	case 'n', 0:
 		return nil, nil
 	case '"':
-		return jsontext.AppendUnquote(make([]byte, 0, len(source)), source)
+		return jsontext.AppendUnquote(make([]byte, 0, len(s)), s)
 	}
-	return bytes.Clone(source), nil
+	return jsonText(s), nil
 }
 
-func (t *jsonText) UnmarshalJSON(source []byte) (err error) {
-	*t, err = textOf(source)
+func (t *jsonText) UnmarshalJSONFrom(d *jsontext.Decoder) error {
+	var source sourceText
+	if err := source.UnmarshalJSONFrom(d); err != nil {
+		return err
+	}
+	text, err := source.text()
+	*t = text
 	return err
 }
 
@@ -121,23 +139,47 @@ type inputHeaders []inputHeader
 // headerLimits applies to the only field of a line that decodes to one Go value per element.
 var headerLimits = strictjson.Limits{Length: MaxHeaders}
 
-func (h *inputHeaders) UnmarshalJSON(source []byte) error {
-	if len(source) > MaxHeaders { // a shorter text cannot have too many
-		if err := headerLimits.Check(source); err != nil {
-			return err
-		}
+func (h *inputHeaders) UnmarshalJSONFrom(d *jsontext.Decoder) error {
+	if d.PeekKind() == '{' {
+		return h.readObject(d)
 	}
-	if jsontext.Value(source).Kind() != '{' {
-		return strictjson.Unmarshal(source, (*[]inputHeader)(h))
-	}
-	var byKey map[string]jsonText
-	if err := strictjson.Unmarshal(source, &byKey); errors.Is(err, strictjson.ErrRepeatedField) {
-		return fmt.Errorf(`%w; to repeat a header, write [{"key":"a","value":"b"}, ...]`, err)
-	} else if err != nil {
+	source, err := d.ReadValue()
+	if err != nil {
 		return err
 	}
-	for _, key := range slices.Sorted(maps.Keys(byKey)) {
-		*h = append(*h, inputHeader{Key: key, Value: byKey[key]})
+	if err := headerLimits.Check(source); err != nil {
+		return err
+	}
+	return strictjson.Unmarshal(source, (*[]inputHeader)(h))
+}
+
+// readObject reads the members as headers, in the order of their keys.
+func (h *inputHeaders) readObject(d *jsontext.Decoder) error {
+	if _, err := d.ReadToken(); err != nil {
+		return err
+	}
+	for d.PeekKind() != '}' {
+		key, err := d.ReadToken()
+		if err != nil {
+			return err
+		}
+		if len(*h) == MaxHeaders {
+			return ErrTooManyHeaders
+		}
+		header := inputHeader{Key: key.String()}
+		if err := header.Value.UnmarshalJSONFrom(d); err != nil {
+			return err
+		}
+		*h = append(*h, header)
+	}
+	if _, err := d.ReadToken(); err != nil {
+		return err
+	}
+	slices.SortFunc(*h, func(a, b inputHeader) int { return cmp.Compare(a.Key, b.Key) })
+	for i := 1; i < len(*h); i++ {
+		if key := (*h)[i].Key; key == (*h)[i-1].Key {
+			return fmt.Errorf(`the field %q %w; to repeat a header, write [{"key":"a","value":"b"}, ...]`, key, strictjson.ErrRepeatedField)
+		}
 	}
 	return nil
 }
@@ -145,7 +187,7 @@ func (h *inputHeaders) UnmarshalJSON(source []byte) error {
 // ParseHeaders reads headers as a line has them.
 func ParseHeaders(source []byte) ([]kgo.RecordHeader, error) {
 	var h inputHeaders
-	if err := h.UnmarshalJSON(source); err != nil {
+	if err := strictjson.UnmarshalRepeated(source, &h); err != nil {
 		return nil, fmt.Errorf("headers: %w", err)
 	}
 	return h.convert()
@@ -187,11 +229,11 @@ func (j *jsonInput) record(o InputOptions) (d Decoded, err error) {
 }
 
 // partOf returns the bytes of a key or value. With isJSON, a string keeps its quotes.
-func partOf(field string, source jsontext.Value, decoded []byte, isJSON bool, from *schemas.Origin) ([]byte, error) {
-	if from != nil || isJSON && source.Kind() != 'n' { // with a schema of its own, even null is a document
+func partOf(field string, source sourceText, decoded []byte, isJSON bool, from *schemas.Origin) ([]byte, error) {
+	if from != nil || isJSON && source.kind() != 'n' { // with a schema of its own, even null is a document
 		return bytesOf(field, jsonText(source), decoded)
 	}
-	text, err := textOf(source)
+	text, err := source.text()
 	if err != nil {
 		return nil, err
 	}

@@ -81,3 +81,16 @@ func TestNothingOfALineIsDroppedOrInvented(t *testing.T) {
 		}
 	}
 }
+
+func TestHeadersOfAnObject(t *testing.T) {
+	got, err := ParseHeaders([]byte(`{"b":null, "\u0061":"x\n", "c":{"n":1,"n":2}}`))
+	want := []kgo.RecordHeader{{Key: "a", Value: []byte("x\n")}, {Key: "b"}, {Key: "c", Value: []byte(`{"n":1,"n":2}`)}}
+	if err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %q (%v), want %q", got, err, want)
+	}
+	for _, bad := range []string{`{"a":1,"b":2,"\u0061":3}`, `{"a":1`, `{"a"}`, `{"a":1} x`, `{"a":"\ud83d"}`, `[{"key":"a","key":"b"}]`} {
+		if got, err := ParseHeaders([]byte(bad)); err == nil {
+			t.Errorf("%s became %q", bad, got)
+		}
+	}
+}

@@ -68,7 +68,7 @@ type Schema interface {
 	RecordName(payload []byte) (string, error)
 	// Validate checks a payload: the bytes that follow the schema id in a record.
 	Validate(payload []byte) error
-	// Decode returns a payload as JSON.
+	// Decode returns a payload as JSON without white space.
 	Decode(payload []byte) ([]byte, error)
 	// Encode returns the payload for a JSON document. For Protobuf, message names the message type;
 	// it is empty for the file's first.

@@ -9,7 +9,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/base64"
-	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 
@@ -22,12 +21,10 @@ import (
 	"sluice/protocol/schemawire"
 )
 
-// Exact returns the origin, with Stored set if the compacted JSON does not encode to the same payload.
+// Exact returns the origin, with Stored set if the JSON does not encode to the same payload.
 func (d Decoded) Exact() Origin {
 	origin := d.Origin
-	compact := jsontext.Value(d.JSON).Clone()
-	_ = compact.Compact() // Encode refuses what is not JSON
-	if again, err := d.schema.Encode(compact, d.Message); err != nil || !bytes.Equal(again, d.payload) {
+	if again, err := d.schema.Encode(d.JSON, d.Message); err != nil || !bytes.Equal(again, d.payload) {
 		origin.Stored = new(base64.StdEncoding.EncodeToString(d.payload))
 	}
 	return origin
