@@ -1,28 +1,30 @@
 package objstore
 
+// AWS's own library would replace this file and the two beside it, but a node without a bucket pays for it
+// too. Linking aws-sdk-go-v2/config 1.34.9 adds 2.4 MB to the binary and 2 MiB to the resident memory of an
+// idle node, which is then above its target of 40 MiB. Its client of STS alone adds 1 MiB. So Sluice
+// chooses the source, and the providers of the S3 client fetch the credentials.
+
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
-	"path/filepath"
-	"runtime"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
-	"gopkg.in/ini.v1"
 
 	"sluice/protocol/ext/bucket"
 )
 
 const credentialsTimeout = 10 * time.Second
 
-var errProfileRole = errors.New("Sluice does not assume a profile's role_arn; " +
-	"give it the role as a web identity or as the role of its container or instance, or use a profile with credential_process")
+// The names of the roles that the environment gives.
+const (
+	containerRole = "the container's role"
+	instanceRole  = "the instance's role"
+)
 
 // identity is the provider of a bucket's credentials. The first source that is configured decides: its
 // failure is the request's failure. The client's own chain would try the next one instead, and so act
@@ -46,11 +48,20 @@ type source struct {
 	guessed bool
 }
 
+// retrieve fails for empty credentials, with which the client would send a request unsigned.
+func (s *source) retrieve(cc *credentials.CredContext) (credentials.Value, error) {
+	value, err := s.provider.RetrieveWithCredContext(cc)
+	if err == nil && value.AccessKeyID == "" {
+		err = errors.New("no access key ID")
+	}
+	return value, err
+}
+
 // newIdentity refuses a configuration that can never work. It contacts nothing.
 func newIdentity(l bucket.Location, getenv func(string) string) (*identity, error) {
 	i := &identity{location: l, getenv: getenv}
 	s, err := i.choose()
-	if errors.Is(err, errProfileRole) {
+	if errors.Is(err, errUnusableRole) {
 		return nil, err
 	}
 	if s != nil && !s.guessed {
@@ -72,6 +83,12 @@ func (i *identity) choose() (*source, error) {
 	if profile, err := i.profileSource(); profile != nil || err != nil {
 		return profile, err
 	}
+	return i.environmentRole(), nil
+}
+
+// environmentRole returns the role of a web identity, container or instance, or nil.
+func (i *identity) environmentRole() *source {
+	env := i.getenv
 	// The provider reads only the process's environment, and without these asks the instance.
 	role := &credentials.IAM{Client: &http.Client{Timeout: credentialsTimeout}, Region: env("AWS_REGION")}
 	role.EKSIdentity.TokenFile = env("AWS_WEB_IDENTITY_TOKEN_FILE")
@@ -82,13 +99,13 @@ func (i *identity) choose() (*source, error) {
 	switch {
 	case role.EKSIdentity.TokenFile != "":
 		role.Endpoint = env("AWS_ENDPOINT_URL_STS")
-		return &source{name: "the web identity", provider: role}, nil
+		return &source{name: "the web identity", provider: role}
 	case role.Container.CredentialsRelativeURI != "", role.Container.CredentialsFullURI != "":
-		return &source{name: "the container's role", provider: role}, nil
+		return &source{name: containerRole, provider: role}
 	case strings.EqualFold(env("AWS_EC2_METADATA_DISABLED"), "true"):
-		return nil, nil
+		return nil
 	}
-	return &source{name: "the instance's role", provider: role, guessed: true}, nil
+	return &source{name: instanceRole, provider: role, guessed: true}
 }
 
 func staticSource(name, key, secret, token string) (*source, error) {
@@ -97,71 +114,6 @@ func staticSource(name, key, secret, token string) (*source, error) {
 	}
 	value := credentials.Value{AccessKeyID: key, SecretAccessKey: secret, SessionToken: token, SignerType: credentials.SignatureV4}
 	return &source{name: name, provider: &credentials.Static{Value: value}}, nil
-}
-
-// profileSource returns nil if the profile names no credentials, as one with only a region does.
-func (i *identity) profileSource() (*source, error) {
-	named := i.getenv("AWS_PROFILE")
-	profile := cmp.Or(named, "default")
-	var chosen *source
-	exists := false
-	for _, file := range i.profileFiles() {
-		keys, found, err := readProfile(file, profile)
-		switch {
-		case err != nil:
-			return nil, err
-		case slices.Contains(keys, "role_arn"):
-			return nil, fmt.Errorf("profile %q in %s: %w", profile, file, errProfileRole)
-		case chosen == nil && slices.ContainsFunc(keys, namesCredentials):
-			chosen = &source{name: fmt.Sprintf("profile %q in %s", profile, file), provider: &credentials.FileAWSCredentials{Filename: file, Profile: profile}}
-		}
-		exists = exists || found
-	}
-	if named != "" && !exists {
-		return nil, fmt.Errorf("AWS_PROFILE names %q, which is in neither the shared credentials file nor the config file", named)
-	}
-	return chosen, nil
-}
-
-// profileFiles returns the shared credentials file and the config file, in order of precedence.
-func (i *identity) profileFiles() []string {
-	home := i.getenv("HOME")
-	if runtime.GOOS == "windows" {
-		home = i.getenv("USERPROFILE")
-	}
-	inHome := func(name string) string {
-		if home == "" {
-			return ""
-		}
-		return filepath.Join(home, ".aws", name)
-	}
-	return []string{cmp.Or(i.getenv("AWS_SHARED_CREDENTIALS_FILE"), inHome("credentials")), cmp.Or(i.getenv("AWS_CONFIG_FILE"), inHome("config"))}
-}
-
-// readProfile returns the names of a profile's settings. A file that cannot be seen has no profiles.
-func readProfile(file, profile string) (keys []string, found bool, err error) {
-	if info, _ := os.Stat(file); info == nil {
-		return nil, false, nil
-	}
-	content, err := os.ReadFile(file)
-	if err != nil {
-		return nil, false, err
-	}
-	parsed, err := ini.Load(content)
-	if err != nil { // it quotes the line, which may hold a secret
-		return nil, false, fmt.Errorf("%s is not a valid INI file", file)
-	}
-	for _, section := range parsed.Sections() {
-		if name := section.Name(); name == profile || name == "profile "+profile {
-			keys = append(keys, section.KeyStrings()...)
-			found = true
-		}
-	}
-	return keys, found, nil
-}
-
-func namesCredentials(key string) bool {
-	return key == "aws_access_key_id" || key == "aws_secret_access_key" || key == "credential_process" || strings.HasPrefix(key, "sso_")
 }
 
 // RetrieveWithCredContext implements credentials.Provider.
@@ -176,10 +128,7 @@ func (i *identity) RetrieveWithCredContext(cc *credentials.CredContext) (value c
 	if s == nil {
 		return i.anonymous(errors.New("no credentials are configured")), nil
 	}
-	value, err = s.provider.RetrieveWithCredContext(cc)
-	if err == nil && value.AccessKeyID == "" {
-		err = errors.New("no access key ID")
-	}
+	value, err = s.retrieve(cc)
 	switch {
 	case err != nil && s.guessed && i.current == nil:
 		return i.anonymous(fmt.Errorf("no credentials are configured, and %s gave none: %w", s.name, err)), nil

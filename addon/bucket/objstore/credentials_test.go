@@ -73,16 +73,6 @@ func TestCredentials_TheFirstConfiguredSourceDecides(t *testing.T) {
 	}
 }
 
-func TestCredentials_AProfileWithARoleIsRefused(t *testing.T) {
-	e := env{
-		"AWS_PROFILE":                 "p",
-		"AWS_SHARED_CREDENTIALS_FILE": writeFile(t, "[p]\n"+profileKeys),
-		"AWS_CONFIG_FILE":             writeFile(t, "[profile p]\nrole_arn=arn:aws:iam::1:role/r\nsource_profile=p\n"),
-	}
-	_, err := openURL("s3://bucket?endpoint="+newFake(t).url, e)
-	expectError(t, err, "role_arn")
-}
-
 func TestCredentials_AreFoundLateAndThenKept(t *testing.T) {
 	isolate(t)
 	file := writeFile(t, "")
