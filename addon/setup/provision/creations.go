@@ -75,38 +75,43 @@ func (p *planner) validateTopic(ctx context.Context, t setup.Topic) (int32, erro
 	return p.createTopic(ctx, t, true)
 }
 
-// creations gathers the topics of the steps that wait for an earlier request.
+// creations gathers the topics of the steps that wait for an earlier request. They wait on channels,
+// because a test's virtual time stands still while a goroutine waits for a mutex.
 type creations struct {
-	sending sync.Mutex
-	mu      sync.Mutex
-	next    *creation // that has not been sent; may be nil
+	mu   sync.Mutex
+	last *creation // nil before the first
 }
 
+// A creation is one request, which the step of its first topic sends.
 type creation struct {
-	topics  []setup.Topic
-	send    sync.Once
+	topics []setup.Topic // guarded by creations.mu
+	sent   bool          // guarded by creations.mu; once it is set, topics is final
+
+	done    chan struct{} // closed once results is set
 	results kadm.CreateTopicResponses
 }
 
 // create reports whether a topic has been created.
 func (all *creations) create(ctx context.Context, c *connection, t setup.Topic) bool {
 	all.mu.Lock()
-	if all.next == nil || len(all.next.topics) == client.NamesPerRead {
-		all.next = new(creation)
+	previous := all.last
+	if previous == nil || previous.sent || len(previous.topics) == client.NamesPerRead {
+		all.last = &creation{done: make(chan struct{})}
 	}
-	batch := all.next
+	batch := all.last
 	batch.topics = append(batch.topics, t)
 	all.mu.Unlock()
-	batch.send.Do(func() {
-		all.sending.Lock()
-		defer all.sending.Unlock()
-		all.mu.Lock()
-		if all.next == batch {
-			all.next = nil
+	if batch != previous {
+		if previous != nil {
+			<-previous.done
 		}
+		all.mu.Lock()
+		batch.sent = true
 		all.mu.Unlock()
 		batch.results, _ = c.createTopics(ctx, batch.topics, false)
-	})
+		close(batch.done)
+	}
+	<-batch.done
 	r, found := batch.results[t.Name]
 	return found && r.Err == nil
 }
