@@ -18,6 +18,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/addon"
+	"sluice/broker/api/autocreate"
 	"sluice/broker/config"
 	"sluice/broker/metrics"
 	"sluice/broker/metrics/activity"
@@ -77,9 +78,10 @@ type Node struct {
 	localClients *localclient.Brokers
 	peerClients  peerClients
 	outages      *outage.Log
-	endpoints    []*endpoint   // those of the add-ons that are on
-	peers        listenerGroup // controller listeners; server is nil if there are none
-	*role                      // nil on a controller-only node
+	creations    autocreate.Log // one for all creators, because its sampler takes 448 KiB
+	endpoints    []*endpoint    // those of the add-ons that are on
+	peers        listenerGroup  // controller listeners; server is nil if there are none
+	*role                       // nil on a controller-only node
 
 	ready      atomic.Bool                     // set once the node is open, before prepare; cleared by StopServing and by a fatal error
 	hasStarted atomic.Bool                     // set with ready, and never cleared
@@ -124,6 +126,7 @@ func New(o Options) *Node {
 	n.memory = memory.NewSoftAccountant(n.static.MemoryBytes(), memory.ItemsPerNode*n.static.MaxItemBytes())
 	n.settings = liveconfig.New(n.static, o.Log)
 	n.outages = outage.NewLog(o.Log)
+	n.creations = autocreate.NewLog(o.Log)
 	n.resizeShares()
 	return n
 }

@@ -12,7 +12,7 @@ import (
 // topicCreator returns the means to create internal topics, for use once the broker serves clients.
 func (n *Node) topicCreator() autocreate.Creator {
 	return autocreate.Creator{
-		Config: n.settings.Broker, Controller: clusterController{n.controller}, Channel: n.channel, Log: autocreate.NewLog(n.log),
+		Config: n.settings.Broker, Controller: clusterController{n.controller}, Channel: n.channel, Log: n.creations,
 		Uptime:     func() time.Duration { return n.clients.handlers.Uptime() },
 		NewCluster: func() bool { return n.clients.handlers.NewCluster() },
 	}
