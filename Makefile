@@ -96,6 +96,8 @@ RACE_PLAIN = $(filter-out $(WITH_CLUSTERS),$(CONCURRENT))
 OUTSIDE_BROKER = $(addprefix $(shell go list -m)/,cmd/% examples/% addon/% broker/assembly% client%)
 RACE_SHORT_PACKAGES = $(filter-out $(OUTSIDE_BROKER),$(RACE_PLAIN))
 RACE_REST_PACKAGES = $(filter $(OUTSIDE_BROKER),$(RACE_PLAIN)) ./broker/internal/tests
+# Those tests' long tables of crashes and faulty disks are left to the part `race`.
+RACE_REST_SKIP := ^Test((SickDisk|CrashOfAll|LostReplica|Scrubber|AcceptedGap|PowerFailure|LeastPrivilege)_|DamageMatrix|FullDisk_CanBeFreed|Config_Extremes|Cluster_Restarts)
 # By default a race-enabled process sleeps for 1 s at exit, and the CLI tests start hundreds.
 race: export GORACE ?= atexit_sleep_ms=0
 .PHONY: race
