@@ -1,4 +1,4 @@
-package record
+package main
 
 import (
 	"testing"
@@ -13,10 +13,12 @@ import (
 	"sluice/broker"
 	"sluice/broker/brokertest"
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/command/record"
 )
 
 // A producer without DESCRIBE_CONFIGS must not fill the audit log with denials.
 func TestLargestBatch(t *testing.T) {
+	t.Parallel()
 	check := func(_ any, err error) {
 		t.Helper()
 		if err != nil {
@@ -52,9 +54,9 @@ func TestLargestBatch(t *testing.T) {
 	}{
 		{"the topic's limit", admin, "orders", 2000},
 		{"a missing topic", admin, "missing", 3000},
-		{"WRITE only", shop, "orders", batchBytesDefault},
+		{"WRITE only", shop, "orders", 1048588}, // Kafka's default
 	} {
-		if _, got := describeTarget(t.Context(), test.client, test.topic); got != test.want {
+		if _, got := record.DescribeTarget(t.Context(), test.client, test.topic); got != test.want {
 			t.Errorf("%s: got %d, want %d", test.name, got, test.want)
 		}
 	}

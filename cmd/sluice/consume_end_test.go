@@ -318,3 +318,21 @@ func TestConsume_AGroupFindsTheEndOnlyOnce(t *testing.T) {
 		t.Fatalf("printed %q", &out)
 	}
 }
+
+// Half of a measurement is none.
+func TestMeasureConsume_BrokerGone(t *testing.T) {
+	t.Parallel()
+	b := startBrokerWithFaults(t, broker.Fault{API: "Fetch", Error: "NOT_LEADER_OR_FOLLOWER"})
+	cmd := newRootCommand()
+	cmd.SetArgs([]string{"perf", "consume", "t", "-b", b.Address()})
+	cmd.SetErr(io.Discard)
+	done := make(chan error, 1)
+	go func() { done <- cmd.ExecuteContext(t.Context()) }()
+	brokertest.Until(t, "a fetch", func(context.Context) (bool, error) { return b.Controls().Faults()[0].Hits > 0, nil })
+	if err := b.Stop(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if err := <-done; exit.Code(err) != exit.Unreachable {
+		t.Errorf("got %v, want exit code %d", err, exit.Unreachable)
+	}
+}

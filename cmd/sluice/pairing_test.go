@@ -1,4 +1,4 @@
-package schema
+package main
 
 import (
 	"errors"
@@ -9,7 +9,9 @@ import (
 	"sluice/addon/registry/schemas"
 	"sluice/broker"
 	"sluice/broker/brokertest"
+	"sluice/cmd/sluice/internal/cli/adminport"
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/command/schema"
 )
 
 func TestPairing_RefusesAnotherClustersRegistry(t *testing.T) {
@@ -18,13 +20,27 @@ func TestPairing_RefusesAnotherClustersRegistry(t *testing.T) {
 	for i := range brokers {
 		brokers[i] = brokertest.StartOnLoopback(t, 1, broker.Config{SchemaRegistry: "127.0.0.1:0"}).Nodes[0]
 	}
-	for i, want := range []error{nil, ErrOtherCluster} {
+	for i, want := range []error{nil, schema.ErrOtherCluster} {
 		options := schemas.Options{URL: brokers[0].SchemaRegistryURL()}
 		probe, _ := schemas.New(options)
-		options.Authorize = checkPairing(probe, &connect.Flags{Bootstrap: []string{brokers[i].Address()}, Timeout: time.Minute}, func(*http.Request) error { return nil })
+		options.Authorize = schema.CheckPairing(probe, &connect.Flags{Bootstrap: []string{brokers[i].Address()}, Timeout: time.Minute}, func(*http.Request) error { return nil })
 		client, _ := schemas.New(options)
 		if _, err := client.Subjects(t.Context()); !errors.Is(err, want) {
 			t.Errorf("broker %d: got %v, want %v", i, err, want)
+		}
+	}
+}
+
+func TestCheckDefaults_RefusesTwoBrokers(t *testing.T) {
+	t.Parallel()
+	start := func() *broker.Broker {
+		return brokertest.StartOnLoopback(t, 1, broker.Config{Admin: "127.0.0.1:0"}).Nodes[0]
+	}
+	a, b := start(), start()
+	f := adminport.Flags{Flags: connect.Flags{Timeout: time.Minute}}
+	for seed, allowed := range map[string]bool{a.Address(): true, b.Address(): false} {
+		if err := f.CheckDefaults(t.Context(), connect.Target{Seeds: []string{seed}}, a.AdminAddress()); (err == nil) != allowed {
+			t.Errorf("bootstrap server %s: %v", seed, err)
 		}
 	}
 }

@@ -79,7 +79,7 @@ func (f *Flags) find(cmd *cobra.Command) (*Client, error) {
 		return nil, err
 	}
 	if target.Source == connect.DefaultSource {
-		return f.client(DefaultAddress, target.Security), f.checkDefaults(cmd.Context(), target, DefaultAddress)
+		return f.client(DefaultAddress, target.Security), f.CheckDefaults(cmd.Context(), target, DefaultAddress)
 	}
 	var failures []error
 	for _, seed := range target.Seeds {
@@ -105,9 +105,9 @@ func rejectEmpty(cmd *cobra.Command, name string) error {
 	return nil
 }
 
-// checkDefaults refuses if the default bootstrap server and the default admin port belong to
+// CheckDefaults refuses if the default bootstrap server and the default admin port belong to
 // different brokers, because the user could mean either.
-func (f *Flags) checkDefaults(ctx context.Context, target connect.Target, admin string) error {
+func (f *Flags) CheckDefaults(ctx context.Context, target connect.Target, admin string) error {
 	facts, _ := describeSeed(ctx, target, f.Timeout) // no broker, no conflict
 	id := report.InstanceID.In(facts)
 	if id == "" {

@@ -3,27 +3,11 @@ package adminport
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/spf13/cobra"
 
-	"sluice/broker"
-	"sluice/broker/brokertest"
 	"sluice/cmd/sluice/internal/cli/connect"
 )
-
-func TestCheckDefaults_RefusesTwoBrokers(t *testing.T) {
-	start := func() *broker.Broker {
-		return brokertest.StartOnLoopback(t, 1, broker.Config{Admin: "127.0.0.1:0"}).Nodes[0]
-	}
-	a, b := start(), start()
-	f := Flags{Flags: connect.Flags{Timeout: time.Minute}}
-	for seed, allowed := range map[string]bool{a.Address(): true, b.Address(): false} {
-		if err := f.checkDefaults(t.Context(), connect.Target{Seeds: []string{seed}}, a.AdminAddress()); (err == nil) != allowed {
-			t.Errorf("bootstrap server %s: %v", seed, err)
-		}
-	}
-}
 
 // With --admin alone, Open sends nothing.
 func TestOpen_WarnsBeforeASCRAMPasswordTravelsUnencrypted(t *testing.T) {

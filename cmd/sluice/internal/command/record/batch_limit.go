@@ -24,9 +24,9 @@ const (
 // creationTime is how long an automatically created topic may take to appear.
 const creationTime = 3 * time.Second
 
-// describeTarget returns the configs of a topic to produce to, as far as the user may see them, and its
+// DescribeTarget returns the configs of a topic to produce to, as far as the user may see them, and its
 // largest batch. Without that, kgo would apply its own limit and report it as a broker error.
-func describeTarget(ctx context.Context, c *connect.Client, topic string) (configs map[string]string, batchBytes int32) {
+func DescribeTarget(ctx context.Context, c *connect.Client, topic string) (configs map[string]string, batchBytes int32) {
 	ctx, cancel := c.Bound(ctx)
 	defer cancel()
 	configs = client.VisibleConfigs(ctx, c.Client, topic)

@@ -228,7 +228,7 @@ func (o *produceFlags) run(cmd *cobra.Command, topic string, values []string) er
 		return err
 	}
 	defer c.Close()
-	configs, limit := describeTarget(cmd.Context(), c, topic)
+	configs, limit := DescribeTarget(cmd.Context(), c, topic)
 	largest.Store(limit)
 	encoder.UseConfigs(configs)
 	number := 0 // of the record being prepared

@@ -21,10 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/addon/records/recordjson"
-	"sluice/broker"
-	"sluice/broker/brokertest"
 	"sluice/cmd/sluice/internal/cli/connect"
-	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/protocol/topicpartition"
 )
 
@@ -204,24 +201,6 @@ func (endless) Read(p []byte) (int, error) {
 		p[i] = 'x'
 	}
 	return len(p), nil
-}
-
-// TestMeasureConsume_BrokerGone: half of a measurement is none.
-func TestMeasureConsume_BrokerGone(t *testing.T) {
-	b := brokertest.StartOnLoopback(t, 1, broker.Config{}).Nodes[0]
-	c, err := connect.Target{Seeds: []string{b.Address()}}.Client(time.Second, kgo.ConsumeTopics("load"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
-	if err := errors.Join(c.Ping(t.Context()), b.Stop(t.Context())); err != nil {
-		t.Fatal(err)
-	}
-	left := &remaining{}
-	left.start(map[string]map[int32]connect.Range{"load": {0: {End: 5}}}, true, false)
-	if m, err := measureConsume(t.Context(), io.Discard, c, "load", 0, left, time.Now()); exit.Code(err) != exit.Unreachable {
-		t.Errorf("%+v, %v; want exit code %d", m, err, exit.Unreachable)
-	}
 }
 
 func TestInput_LayoutAcceptsALastLineWithoutANewline(t *testing.T) {

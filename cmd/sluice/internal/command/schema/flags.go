@@ -188,7 +188,7 @@ func open(registry connect.Registry, source string, timeout time.Duration, geten
 	options := schemas.Options{URL: registry.URL, HTTP: sender, Authorize: security.Authorize}
 	client, err := schemas.New(options)
 	if err == nil && paired != nil {
-		options.Authorize = checkPairing(client, paired, security.Authorize)
+		options.Authorize = CheckPairing(client, paired, security.Authorize)
 		client, err = schemas.New(options)
 	}
 	if err != nil {

@@ -17,9 +17,9 @@ import (
 // than the brokers that the user has named. Its IDs would mean other schemas there.
 var ErrOtherCluster = errors.New("the registry at " + defaultURL + " belongs to another cluster: name this cluster's with --schema-registry URL")
 
-// checkPairing returns a hook that runs authorize, and compares the clusters before the first request.
+// CheckPairing returns a hook that runs authorize, and compares the clusters before the first request.
 // If either side does not say which it is, they pass.
-func checkPairing(probe *schemas.Client, cluster *connect.Flags, authorize func(*http.Request) error) func(*http.Request) error {
+func CheckPairing(probe *schemas.Client, cluster *connect.Flags, authorize func(*http.Request) error) func(*http.Request) error {
 	var once sync.Once
 	var mismatch error
 	return func(r *http.Request) error {
