@@ -3,7 +3,6 @@ package registry
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"io"
 	"mime"
@@ -171,23 +170,22 @@ func (c *call) decode(into any) error {
 		return catalog.Errorf(http.StatusBadRequest, "The request's body did not arrive whole and in time.")
 	}
 	body := bytes.TrimPrefix(c.body, []byte("\ufeff")) // the byte order mark of a file from Windows
-	if err := strictjson.CheckText(body); err != nil {
-		return catalog.Errorf(http.StatusBadRequest, "The body is not text: %v.", err)
-	}
 	if text := string(bytes.TrimSpace(body)); text == "" || text == "null" {
 		return catalog.Errorf(http.StatusUnprocessableEntity, "The request needs a body.")
 	}
 	c.ignore(requestjson.Unknown(body, into)...)
 	err = requestjson.Unmarshal(body, into)
-	if mismatch, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		field := mismatch.Field[strings.LastIndex(mismatch.Field, ".")+1:]
-		switch field {
+	if mismatch, ok := errors.AsType[*strictjson.TypeError](err); ok {
+		switch mismatch.Field {
 		case "":
 			return catalog.Errorf(http.StatusBadRequest, "The body must be a JSON object.")
 		case "schema":
-			return catalog.Errorf(http.StatusBadRequest, `The field "schema" must be a string that holds the schema's text, not a JSON %s.`, mismatch.Value)
+			return catalog.Errorf(http.StatusBadRequest, `The field "schema" must be a string that holds the schema's text, not a JSON %s.`, mismatch.Got)
 		}
-		return catalog.Errorf(http.StatusBadRequest, "The field %q cannot be a JSON %s.", field, mismatch.Value)
+		return catalog.Errorf(http.StatusBadRequest, "The field %q cannot be a JSON %s.", mismatch.Field, mismatch.Got)
+	}
+	if errors.Is(err, strictjson.ErrNotUnicode) {
+		return catalog.Errorf(http.StatusBadRequest, "The body is not text: %v.", err)
 	}
 	if err != nil {
 		return catalog.Errorf(http.StatusBadRequest, "The body is not JSON: %v.", err)

@@ -89,7 +89,7 @@ func TestJSON_IsReadAsJSON(t *testing.T) {
 	if got := strings.Join(values, "|"); got != "3 😀|3 \x7f\u0085 |3 {\"<<\":[1.0,null,true]}" || f.Topics[0].Partitions != 2 {
 		t.Errorf("got %q", got)
 	}
-	if _, err := parse("f", []byte(`{"topics": [{"name": "\ud83d"}]}`)); fmt.Sprint(err) != `f:1: \ud83d is half of a surrogate pair, and no character` {
+	if _, err := parse("f", []byte(`{"topics": [{"name": "\ud83d"}]}`)); fmt.Sprint(err) != `f:1: the text is not valid UTF-8: \ud83d is half of a surrogate pair` {
 		t.Error(err)
 	}
 }

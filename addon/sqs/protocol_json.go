@@ -55,12 +55,12 @@ func (p *jsonProtocol) fail(w http.ResponseWriter, e *sqswire.Error) {
 	e.Write(w)
 }
 
-// decode refuses the text that package json would replace with U+FFFD, and so change a message.
+// decode takes an empty body for an action without parameters.
 func decode(body []byte, in any) error {
-	if strictjson.CheckText(body) != nil {
+	switch err := strictjson.UnmarshalForeign(body, in); {
+	case errors.Is(err, strictjson.ErrNotUnicode):
 		return sqswire.InvalidMessageContents.Errorf("The request is not valid Unicode.")
-	}
-	if err := json.Unmarshal(body, in); err != nil && len(body) > 0 {
+	case err != nil && len(body) > 0:
 		return sqswire.Serialization.Errorf("The request is not the JSON of this action: %v.", err)
 	}
 	return nil

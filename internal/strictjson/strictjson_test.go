@@ -1,6 +1,7 @@
 package strictjson
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -38,6 +39,36 @@ func TestUnmarshal_ExplainsInTheTermsOfJSON(t *testing.T) {
 		}
 		if got := fmt.Sprint(Unmarshal([]byte(text), &v)); got != want {
 			t.Errorf("%s: got %s, want %s", text, got, want)
+		}
+	}
+}
+
+func TestUnmarshalForeign_AcceptsWhatOtherProgramsDo(t *testing.T) {
+	for text, want := range map[string]string{
+		`{"n": 1, "N": 2, "other": []}`: "{2 []} <nil>",
+		`{"n": null, "data": "Y\nQ=="}`: "{7 [97]} <nil>",
+		`{"n": "1"}`:                    "{7 []} n: want a 32-bit integer, got string",
+	} {
+		v := struct {
+			N    int32
+			Data []byte
+		}{N: 7}
+		err := UnmarshalForeign([]byte(text), &v)
+		if got := fmt.Sprint(v, err); got != want {
+			t.Errorf("%s: got %s, want %s", text, got, want)
+		}
+	}
+}
+
+func TestUnmarshal_RefusesWhatIsNotUnicode(t *testing.T) {
+	for text, want := range map[string]bool{
+		`"é \u00e9 \ud83d\ude00 \ufffd �"`: false, `"\\ud800"`: false, `"\u12"`: false, `{]`: false,
+		"\"\xe9\"": true, "\xff": true, `"\ud800"`: true, `"\ude00\ud83d"`: true, `"\\\uD800x"`: true, `{"\udfff": 1}`: true,
+	} {
+		for _, unmarshal := range []func([]byte, any) error{Unmarshal, UnmarshalForeign} {
+			if err := unmarshal([]byte(text), new(any)); errors.Is(err, ErrNotUnicode) != want {
+				t.Errorf("%q: %v", text, err)
+			}
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"sluice/addon/records/pipeline"
 	"sluice/addon/records/replay"
 	kafkaclient "sluice/client"
+	"sluice/internal/strictjson"
 )
 
 // A copy runs in steps, each a request of its own, and the page holds its state. So it has progress,
@@ -134,7 +135,7 @@ func (q copyRequest) state(s search) (*replay.State, error) {
 	}
 	if q.State != "" {
 		state = new(replay.State)
-		if json.Unmarshal([]byte(q.State), state) != nil {
+		if strictjson.Unmarshal([]byte(q.State), state) != nil {
 			return nil, call.BadRequest("the state is not that of a copy")
 		}
 	}

@@ -11,15 +11,17 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"sluice/internal/strictjson"
 )
 
-// Unmarshal is json.Unmarshal, except that it converts scalars where that loses nothing.
+// Unmarshal is strictjson.UnmarshalForeign, except that it converts scalars where that loses nothing.
 func Unmarshal(data []byte, into any) error {
-	err := json.Unmarshal(data, into)
-	if !errors.As(err, new(*json.UnmarshalTypeError)) {
+	err := strictjson.UnmarshalForeign(data, into)
+	if !errors.As(err, new(*strictjson.TypeError)) {
 		return err
 	}
-	return json.Unmarshal(convert(data, reflect.TypeOf(into)), into)
+	return strictjson.UnmarshalForeign(convert(data, reflect.TypeOf(into)), into)
 }
 
 // Unknown returns the sorted names of an object's members that have a value and no field in the struct
@@ -27,7 +29,7 @@ func Unmarshal(data []byte, into any) error {
 func Unknown(data []byte, into any) (names []string) {
 	var members map[string]json.RawMessage
 	t := reflect.TypeOf(into).Elem()
-	if t.Kind() != reflect.Struct || json.Unmarshal(data, &members) != nil {
+	if t.Kind() != reflect.Struct || strictjson.UnmarshalForeign(data, &members) != nil {
 		return nil
 	}
 	for _, name := range slices.Sorted(maps.Keys(members)) {
@@ -39,7 +41,7 @@ func Unknown(data []byte, into any) (names []string) {
 }
 
 // convert returns valid JSON with its scalars in the form that t needs. It leaves what it cannot convert,
-// for json.Unmarshal to report. t may be nil.
+// for the decoder to report. t may be nil.
 func convert(data json.RawMessage, t reflect.Type) json.RawMessage {
 	if t == nil || t == reflect.TypeFor[json.RawMessage]() {
 		return data
@@ -49,7 +51,7 @@ func convert(data json.RawMessage, t reflect.Type) json.RawMessage {
 		return convert(data, t.Elem())
 	case reflect.Struct, reflect.Map:
 		var members map[string]json.RawMessage
-		if json.Unmarshal(data, &members) != nil {
+		if strictjson.UnmarshalForeign(data, &members) != nil {
 			return data
 		}
 		for name, member := range members {
@@ -58,7 +60,7 @@ func convert(data json.RawMessage, t reflect.Type) json.RawMessage {
 		return encode(members)
 	case reflect.Slice:
 		var elements []json.RawMessage
-		if json.Unmarshal(data, &elements) != nil {
+		if strictjson.UnmarshalForeign(data, &elements) != nil {
 			return data
 		}
 		for i, element := range elements {
@@ -75,7 +77,7 @@ func convertScalar(data json.RawMessage, kind reflect.Kind) json.RawMessage {
 		return data
 	}
 	var text string
-	quoted := json.Unmarshal(data, &text) == nil
+	quoted := strictjson.UnmarshalForeign(data, &text) == nil
 	text = strings.ToLower(strings.TrimSpace(text))
 	number, notNumber := strconv.ParseInt(text, 10, 32)
 	switch {
@@ -89,7 +91,7 @@ func convertScalar(data json.RawMessage, kind reflect.Kind) json.RawMessage {
 	return data
 }
 
-// memberType returns the type into which json.Unmarshal decodes a member of an object, or nil.
+// memberType returns the type into which Unmarshal decodes a member of an object, or nil.
 func memberType(t reflect.Type, name string) reflect.Type {
 	if t.Kind() == reflect.Map {
 		return t.Elem()

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 
+	"sluice/internal/strictjson"
 	"sluice/protocol/ext/queuewire"
 )
 
@@ -45,7 +46,7 @@ func setRedrive(s *Settings, value string) error {
 		return nil
 	}
 	policy := redrivePolicy{MaxReceives: json.Number(strconv.Itoa(defaultMaxReceives))}
-	if json.Unmarshal([]byte(value), &policy) != nil {
+	if strictjson.UnmarshalForeign([]byte(value), &policy) != nil {
 		return errors.New("it must be a JSON object with deadLetterTargetArn and maxReceiveCount")
 	}
 	target, ok := queuewire.QueueOfARN(policy.Target)
@@ -85,7 +86,7 @@ func checkAllowPolicy(value string) error {
 	switch {
 	case value == "":
 		return nil
-	case json.Unmarshal([]byte(value), &p) != nil, !slices.Contains([]string{"allowAll", "denyAll", "byQueue"}, p.Permission):
+	case strictjson.UnmarshalForeign([]byte(value), &p) != nil, !slices.Contains([]string{"allowAll", "denyAll", "byQueue"}, p.Permission):
 		return errors.New("redrivePermission must be allowAll, denyAll or byQueue")
 	case (p.Permission == "byQueue") != (len(p.Sources) > 0), len(p.Sources) > maxAllowedSources:
 		return fmt.Errorf("byQueue, and no other permission, needs 1 to %d sourceQueueArns", maxAllowedSources)

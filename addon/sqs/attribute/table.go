@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"sluice/addon/sqs/sqswire"
+	"sluice/internal/strictjson"
 	"sluice/protocol/ext/queuewire"
 )
 
@@ -114,7 +115,7 @@ func document(field func(*Settings) *string, check func(string) error) row {
 	return row{
 		get: func(s *Settings, _ string) string { return *field(s) },
 		set: func(s *Settings, value string) error {
-			if value != "" && (len(value) > maxDocumentBytes || json.Unmarshal([]byte(value), new(struct{})) != nil) {
+			if value != "" && (len(value) > maxDocumentBytes || strictjson.UnmarshalForeign([]byte(value), new(struct{})) != nil) {
 				return fmt.Errorf("it must be a JSON object of at most %d bytes", maxDocumentBytes)
 			}
 			*field(s) = value
@@ -157,7 +158,9 @@ func RefuseDenial(values map[string]string) error {
 	type statement struct{ Effect string }
 	var several struct{ Statement []statement }
 	var one struct{ Statement statement }
-	_ = json.Unmarshal([]byte(values["Policy"]), &several) // a policy has either form
+	// A policy has either form. Unlike strictjson, this decoder reads on after a value of the wrong type,
+	// which would otherwise hide a later denial.
+	_ = json.Unmarshal([]byte(values["Policy"]), &several)
 	_ = json.Unmarshal([]byte(values["Policy"]), &one)
 	if !slices.ContainsFunc(append(several.Statement, one.Statement), func(s statement) bool { return strings.EqualFold(s.Effect, "Deny") }) {
 		return nil

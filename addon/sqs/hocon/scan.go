@@ -1,10 +1,11 @@
 package hocon
 
 import (
-	"encoding/json"
 	"regexp"
 	"strings"
 	"unicode/utf8"
+
+	"sluice/internal/strictjson"
 )
 
 // The kinds of token. Any other is a mark, such as { or +=, whose kind is its text.
@@ -68,7 +69,7 @@ func scan(text string) (tokens []token, err error) {
 		case strings.HasPrefix(source, `"""`):
 			t.text = source[len(`"""`) : len(source)-len(`"""`)]
 		case t.kind == quoted:
-			err = json.Unmarshal([]byte(source), &t.text)
+			err = strictjson.Unmarshal([]byte(source), &t.text)
 		}
 		if err != nil {
 			return nil, errorAt(line, "the quoted text is not valid: %v", err)

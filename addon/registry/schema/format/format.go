@@ -2,11 +2,14 @@
 package format
 
 import (
+	"encoding/json/jsontext"
+	"errors"
 	"fmt"
 
 	"sluice/addon/registry/schema"
 	"sluice/addon/registry/schema/avro"
 	"sluice/addon/registry/schema/jsonschema"
+	"sluice/addon/registry/schema/jsontree"
 	"sluice/addon/registry/schema/protobuf"
 	"sluice/internal/strictjson"
 )
@@ -18,8 +21,10 @@ func Types() []schema.Type { return []schema.Type{schema.JSON, schema.Protobuf, 
 // schema.ErrTooComplex if the source exceeds a limit.
 func Parse(source schema.Source) (schema.Schema, error) {
 	if !source.Stored && source.Type != schema.Protobuf {
-		// The canonical text would have U+FFFD in place of what the author wrote.
-		if err := strictjson.CheckText([]byte(source.Text)); err != nil {
+		// The canonical text would have U+FFFD in place of what the author wrote. The format's own parser
+		// reports every other mistake.
+		err := strictjson.UnmarshalForeign([]byte(jsontree.BlankComments(source.Text)), new(jsontext.Value))
+		if errors.Is(err, strictjson.ErrNotUnicode) {
 			return nil, err
 		}
 	}

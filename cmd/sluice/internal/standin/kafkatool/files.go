@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/csv"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -39,18 +38,17 @@ func readJSON[P any](name string) (file jsonFile[P], _ error) {
 	if err := jsonLimits.Check(text); err != nil {
 		return file, fmt.Errorf("%s: %w", name, err)
 	}
-	err = json.Unmarshal(text, &file)
-	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-		line := 1 + bytes.Count(text[:min(syntax.Offset, int64(len(text)))], []byte("\n"))
-		return file, fmt.Errorf("%s is not valid JSON: line %d: %w", name, line, err)
+	err = strictjson.UnmarshalForeign(text, &file)
+	if mismatch, ok := errors.AsType[*strictjson.TypeError](err); ok {
+		return file, fmt.Errorf("%s: %s cannot be this %s; --help shows the format", name, cmp.Or(mismatch.Field, "the file"), mismatch.Got)
 	}
-	if mismatch, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		return file, fmt.Errorf("%s: %s cannot be this %s; --help shows the format", name, cmp.Or(mismatch.Field, "the file"), mismatch.Value)
+	if err != nil {
+		return file, fmt.Errorf("%s is not valid JSON: %w", name, err)
 	}
-	if err == nil && file.Version != nil && *file.Version != 1 {
+	if file.Version != nil && *file.Version != 1 {
 		return file, fmt.Errorf(`%s: "version" must be 1`, name)
 	}
-	return file, err
+	return file, nil
 }
 
 // partitionEntry is a partition in a JSON file. Pointers distinguish a missing value from 0.
