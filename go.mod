@@ -6,7 +6,7 @@ toolchain go1.27.5
 
 require (
 	github.com/KimMachineGun/automemlimit v1.0.2
-	github.com/brianvoe/gofakeit/v7 v7.20.8
+	github.com/brianvoe/gofakeit/v7 v7.20.14
 	github.com/bufbuild/protocompile v0.14.1
 	github.com/cockroachdb/datadriven v1.0.3
 	github.com/coreos/go-systemd/v22 v22.8.0
