@@ -44,7 +44,11 @@ func (c *Client) Pending(ctx context.Context, s Spec) (change Change, _ error) {
 	change.Configs = s.groupConfigs()
 	if change.Exists {
 		change.Configs = s.changesTo(current)
-	} else if err := c.checkName(ctx, s); err != nil {
+		err = c.CheckWaits(ctx, s.Name, change.Configs, s.Planned)
+	} else {
+		err = cmp.Or(c.checkName(ctx, s), c.checkNewWaits(ctx, &s, false))
+	}
+	if err != nil {
 		return change, err
 	}
 	switch q := s.ownParts(); {

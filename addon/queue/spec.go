@@ -77,6 +77,8 @@ type Spec struct {
 	DeadLettersReady bool
 	// DeadLetterChanges are configs that the caller gives an existing dead-letter topic first; "" removes one.
 	DeadLetterChanges map[string]string
+	// Planned, if set, includes TopicConfigs.
+	Planned Planned
 	// KeepDefined makes Create fail for a queue that exists but is not started, instead of replacing
 	// its configs.
 	KeepDefined bool

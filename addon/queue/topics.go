@@ -11,12 +11,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/client/retention"
 	"sluice/protocol/ext/queuewire"
 )
 
@@ -39,6 +36,9 @@ func (c *creation) planTopics(ctx context.Context, found snapshot, d *definition
 	if found.source.denied != nil && c.parts.DeadLetterTopic != "" {
 		return found.source.denied // the size of the dead letters depends on those configs
 	}
+	if err := c.checkNewWaits(ctx, &c.spec, found.source.exists); err != nil {
+		return err
+	}
 	if !found.source.exists {
 		return c.planSource(ctx, found, d)
 	}
@@ -48,12 +48,11 @@ func (c *creation) planTopics(ctx context.Context, found snapshot, d *definition
 			"topic %s already exists; create the queue without delete on ack, then set %s=true on the topic", c.parts.Topic, queuewire.DeleteOnAck))
 	}
 	d.topics = c.spec.missingDeadLetters(found, source)
-	if len(d.topics) > 0 {
-		if _, err := c.validate(ctx, d); err != nil {
-			return err
-		}
+	if len(d.topics) == 0 {
+		return nil
 	}
-	return c.checkRetention(ctx, found.source)
+	_, err := c.validate(ctx, d)
+	return err
 }
 
 // planSource is planTopics if the queue's topic is missing. The validation tells it the broker's
@@ -122,26 +121,4 @@ func (c *Client) checkDeadLetters(ctx context.Context, s *Spec, found foundTopic
 		return fmt.Errorf("topic %s exists without %s=true", q.DeadLetterTopic, AcceptsDeadLetters)
 	}
 	return nil
-}
-
-// longestWait returns the longer of the TTL and the delay, or 0. The broker validates them.
-func (s *Spec) longestWait() time.Duration {
-	ttlMs, _ := strconv.ParseInt(s.groupConfigs()[queuewire.TTLMs], 10, 64)
-	delayMs, _ := strconv.ParseInt(s.groupConfigs()[queuewire.DelayMs], 10, 64)
-	return time.Duration(max(ttlMs, delayMs)) * time.Millisecond
-}
-
-// checkRetention fails if an existing topic would delete records before their TTL or delay ends.
-func (c *creation) checkRetention(ctx context.Context, topic foundTopic) error {
-	longestMs := c.spec.longestWait().Milliseconds()
-	if longestMs == 0 || len(topic.configs) == 0 { // the caller may not read them
-		return nil
-	}
-	name := c.parts.Topic
-	rule, err := retention.RuleOf(ctx, c.kafka, name)
-	if ms := rule.JobsMs(); err == nil && ms >= 0 && ms < longestMs {
-		return fmt.Errorf("topic %s has %s=%d, which would delete records before their TTL or delay of %d ms ends; raise it, or set %s=true",
-			name, retentionKey, ms, longestMs, queuewire.KeepUnfinished)
-	}
-	return ignore(err, kerr.UnknownTopicOrPartition) // that broker has yet to hear of the topic
 }

@@ -128,8 +128,7 @@ func (h *Handlers) describeResource(c *pipeline.Context, in *kmsg.DescribeConfig
 			return nil, rejected
 		}
 		stray := report.OfStrayReader.From(func() *report.StrayReader { return h.strayReader(c) })
-		overdue := report.OfOverdueQueue.From(func() *report.OverdueQueue { return h.overdueQueue(c) })
-		reports := slices.Concat(describeReports(h.Reports.Describe(wanted)), describeReports(stray(wanted)), describeReports(overdue(wanted)))
+		reports := slices.Concat(describeReports(h.Reports.Describe(wanted)), describeReports(stray(wanted)))
 		return append(snapshot.ShowBrokerDefaults(snapshot.DescribeBroker(wanted), image.UsableBrokers(), image.DefaultReplicas()), reports...), nil
 	case metadata.BrokerLoggerResource:
 		if name == "" {

@@ -85,25 +85,10 @@ func (h *Handlers) strayReader(c *pipeline.Context) *report.StrayReader {
 		return nil
 	}
 	stray := h.Shares.StrayReader()
-	if stray != nil && !mayDescribeReader(c, stray.Group, stray.Topic) {
+	if stray != nil && (!c.May(acl.Describe, acl.Group, stray.Group) || !c.May(acl.Describe, acl.Topic, stray.Topic)) {
 		return &report.StrayReader{Records: stray.Records}
 	}
 	return stray
-}
-
-func (h *Handlers) overdueQueue(c *pipeline.Context) *report.OverdueQueue {
-	if h.Shares == nil {
-		return nil
-	}
-	overdue := h.Shares.OverdueQueue()
-	if overdue != nil && !mayDescribeReader(c, overdue.Queue, overdue.Topic) {
-		return &report.OverdueQueue{AgeMs: overdue.AgeMs}
-	}
-	return overdue
-}
-
-func mayDescribeReader(c *pipeline.Context, group, topic string) bool {
-	return c.May(acl.Describe, acl.Group, group) && c.May(acl.Describe, acl.Topic, topic)
 }
 
 // hintAtQueue tells the operator if a consumer was refused because its group ID names a queue. The

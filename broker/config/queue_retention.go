@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"sluice/protocol/ext/keep"
-	"sluice/protocol/ext/mirror"
 	"sluice/protocol/ext/queuewire"
 	"sluice/replication/metadata"
 )
@@ -16,33 +15,24 @@ func (b *Broker) IsQueue(image *metadata.Image, group string) bool {
 	return len(configs) > 0 && b.Queue(configs) != nil
 }
 
-// Retention returns when a topic removes records by their age, if its cleanup policy has delete.
+// Retention returns when a topic removes records by their age.
 func (b *Broker) Retention(image *metadata.Image, topic string) keep.Rule {
-	return b.retention(b.Shield(topic, image.Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: topic})))
+	own := b.Shield(topic, image.Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: topic}))
+	return b.retention(own, b.IsQueue(image, topic))
 }
 
-func (b *Broker) retention(own map[string]string) keep.Rule {
-	number := func(key string) int64 { return b.topicValue(topicTable.byName[key], own).number }
-	s := keep.Settings{
-		RetentionMs: number("retention.ms"), ChosenBy: keep.Brokers,
-		FinishedMs: number(queuewire.KeepFinishedMs), Copy: own[mirror.MarkKey] != "",
-	}
-	if b.RetentionIsBuiltIn(own) {
-		s.ChosenBy = keep.Nobody
-	} else if own["retention.ms"] != "" {
-		s.ChosenBy = keep.Topic
-	}
-	if own[queuewire.KeepUnfinished] != "" {
-		s.Waits = new(number(queuewire.KeepUnfinished) == 1)
-	}
-	return keep.Of(s)
+func (b *Broker) retention(own map[string]string, ownQueue bool) keep.Rule {
+	return keep.Of(keep.Topic{
+		Configs: own, OwnQueue: ownQueue, Deletes: slices.Contains(b.topicValue(topicTable.byName["cleanup.policy"], own).list, "delete"),
+		BrokersMs: b.inherited(topicTable.byName["retention.ms"]).number, BuiltIn: b.RetentionIsBuiltIn(nil),
+	})
 }
 
 // DescribeTopicIn is DescribeTopic for an existing topic. If a queue reads the topic, it also shows that the
 // retention waits, so that a mirror's copy keeps the jobs too.
 func (b *Broker) DescribeTopicIn(image *metadata.Image, topic string, queued bool, wanted Wanted) []Entry {
 	own := b.Shield(topic, image.Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: topic}))
-	if !queued || own[queuewire.KeepUnfinished] != "" || !b.retention(own).WaitsForQueues {
+	if !queued || own[queuewire.KeepUnfinished] != "" || !b.Retention(image, topic).WaitsForQueues {
 		return b.DescribeTopic(own, wanted)
 	}
 	implied := map[string]string{queuewire.KeepUnfinished: "true"}

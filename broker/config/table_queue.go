@@ -24,7 +24,7 @@ var queueTopicRows = []Row{
 	{Name: queuewire.KeepFinishedMs, Type: Long, Default: "-1", Valid: AtLeast(-1), Internal: true,
 		Doc: "Deletes records of this age, like `retention.ms`, but not before every queue of the topic has finished them; -1 means never."},
 	{Name: queuewire.KeepUnfinished, Type: Boolean, Default: "false", Internal: true,
-		Doc: "Whether `retention.ms` spares the records that a queue has not finished. If unset, it does unless the topic has a `retention.ms` of its own."},
+		Doc: "Whether `retention.ms` spares the records that a queue has not finished. If unset, the built-in retention does, and so does the brokers' in a topic that has a queue's name."},
 	{Name: mirror.FromWriteKey, Type: Boolean, Default: "false", Internal: true,
 		Doc: "Whether a topic's own `retention.ms` of 604800000 counts from a record's write, as the default does. A mirror and a restore set it. It has no effect on another value."},
 	{Name: queuewire.Owner, Type: String, Internal: true,

@@ -10,7 +10,9 @@ import (
 
 	"sluice/broker/config"
 	"sluice/broker/share/persister"
+	"sluice/protocol/ext/mirror"
 	"sluice/protocol/ext/owntopic"
+	"sluice/protocol/ext/queuewire"
 	"sluice/protocol/topicpartition"
 	"sluice/replication/metadata"
 )
@@ -42,9 +44,12 @@ func (l *Leader) Queued(topic string) bool {
 	return n.Topics[topic] || l.awaitsQueue(n, topic)
 }
 
-// awaitsQueue reports whether a topic's own queue is new or has lost its group. It starts at the first record.
+// awaitsQueue reports whether a queue that is not started will start at a topic's first record. The name
+// alone does not tell: a queue that has lost another topic would hold an unrelated one for ever. A mirror's
+// copy may get its queue's offsets late.
 func (l *Leader) awaitsQueue(n *Needs, topic string) bool {
-	return !n.Started[topic] && l.Config().IsQueue(l.Image(), topic)
+	own := l.Image().Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: topic})
+	return !n.Started[topic] && (own[queuewire.Owner] == topic || own[mirror.MarkKey] != "") && l.Config().IsQueue(l.Image(), topic)
 }
 
 // NeededFrom returns the offset below which no queue needs a record of a partition.

@@ -29,8 +29,6 @@ type queueState struct {
 	queue *delivery.Queue
 	// settings are the group's configs from which the index was built, to notice a change.
 	settings config.ShareDelivery
-	// retention caches the topic's retention time.
-	retention retention
 	// indexBytes is the index's memory as it was last added to the totals of the group and the leader.
 	indexBytes int64
 

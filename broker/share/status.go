@@ -1,13 +1,11 @@
 package share
 
 import (
-	"maps"
 	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
 
-	"sluice/broker/config"
 	"sluice/broker/share/delivery"
 	"sluice/protocol/ext/queuewire"
 	"sluice/protocol/ext/report"
@@ -145,42 +143,22 @@ func (p *sharePartition) statusLocked(peek int) queuewire.Status {
 		status.Report(queuewire.OpenTransaction, "records wait for the transaction that is open at offset %d", p.readable)
 	}
 	p.queue.Explain(&status, p.queueRulesLocked(false), p.pressure())
-	p.checkRetentionLocked(&status)
+	p.checkRetention(&status)
 	if h, held := l.currentHolds()[topicpartition.Key{TopicID: p.key.Topic, Index: p.key.Partition}]; held && h.Group != p.key.Group && h.Offset < p.window.StartOffset() {
 		status.HeldBy = []byte(h.Group)
 	}
 	return status
 }
 
-// checkRetentionLocked warns before the topic's retention.ms removes unfinished records.
-func (p *sharePartition) checkRetentionLocked(status *queuewire.Status) {
-	policy := p.queue.Policy
-	switch retentionMs := p.retentionMsLocked(); {
-	case retentionMs < 0:
-	case max(policy.TTLMs, policy.DelayMs) > retentionMs:
-		status.Report(queuewire.Retention, "the topic's retention.ms (%d) removes records before the queue's TTL or delay ends", retentionMs)
-	case status.OldestAgeMs > retentionMs/2:
+// checkRetention warns before the topic's retention time removes unfinished records.
+func (p *sharePartition) checkRetention(status *queuewire.Status) {
+	image := p.leader.Image()
+	rule := p.leader.Config().Retention(image, p.topic)
+	wait := rule.CutsShort(image.Configs(metadata.ConfigResource{Type: metadata.GroupResource, Name: p.key.Group}))
+	switch retentionMs := rule.JobsMs(); {
+	case wait != "":
+		status.Report(queuewire.Retention, "the topic's retention.ms (%d) removes records before the queue's %s ends", retentionMs, wait)
+	case retentionMs >= 0 && status.OldestAgeMs > retentionMs/2:
 		status.Report(queuewire.Retention, "the oldest record has used more than half of the topic's retention.ms (%d), which removes it even if unfinished", retentionMs)
 	}
-}
-
-// retentionMsLocked returns the age at which the topic removes unfinished records, or -1. It parses the
-// topic's configs only after a change, because every sample of the metrics asks for every queue.
-func (p *sharePartition) retentionMsLocked() int64 {
-	broker, image := p.leader.Config(), p.leader.Image()
-	overrides := image.Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: p.topic})
-	if r := &p.retention; r.broker != broker || !maps.Equal(r.overrides, overrides) {
-		*r = retention{broker, overrides, broker.Retention(image, p.topic).JobsMs()}
-		if !broker.Topic(overrides).CleanupPolicyDelete {
-			r.ms = -1
-		}
-	}
-	return p.retention.ms
-}
-
-// retention is a result of retentionMsLocked, with the configs that it came from.
-type retention struct {
-	broker    *config.Broker
-	overrides map[string]string
-	ms        int64
 }

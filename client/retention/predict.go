@@ -3,6 +3,7 @@ package retention
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -13,7 +14,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/protocol/ext/keep"
 	"sluice/protocol/topicpartition"
@@ -30,58 +30,53 @@ type Loss struct {
 	Bytes int64
 	// Compacted counts the offsets of a topic that becomes compacted. Only the cleaner finds out which of them go.
 	Compacted int64
+	// CutShort names a wait that the topic no longer keeps a job for, as in "the delay of queue mail", or is "".
+	CutShort string
 	// Grace is for how long tiered storage keeps the records, or 0.
 	Grace time.Duration
 }
 
-// IsEmpty reports whether the topic keeps all of its records.
-func (l Loss) IsEmpty() bool { return l.Offsets <= 0 && l.Bytes <= 0 && l.Compacted <= 0 }
-
 // transition is what a change does to a topic's cleanup.
-type transition struct {
-	before, after    limits
-	startsCompaction bool
-}
+type transition struct{ before, after limits }
 
-// Predict returns the losses of a change, ordered by topic. It makes no request for a change of other configs.
-func Predict(ctx context.Context, kafka *kgo.Client, c Change, now time.Time) (losses []Loss, _ error) {
-	if !c.concernsRetention() {
-		return nil, nil
+// Predict returns the losses of changes that are made together, ordered by topic. It makes no request for a
+// change of other configs. After an error, it still returns the losses that it has found.
+func Predict(ctx context.Context, kafka *kgo.Client, now time.Time, all ...Change) (losses []Loss, failure error) {
+	admin, byTopic := kadm.NewClient(kafka), map[string]changes{} // the brokers' are under ""
+	for _, c := range all {
+		if (changes{c}).concernRetention() {
+			byTopic[c.Topic] = append(byTopic[c.Topic], c)
+		}
 	}
-	admin, topics := kadm.NewClient(kafka), []string{c.Topic}
-	if c.Source != kmsg.ConfigSourceDynamicTopicConfig {
+	topics := slices.Collect(maps.Keys(byTopic))
+	if byTopic[""] != nil {
 		listed, err := admin.ListTopics(ctx)
 		if err != nil {
 			return nil, err
 		}
 		topics = listed.Names()
 	}
-	described, err := describe(ctx, kafka, topics)
-	if err != nil {
-		return nil, err
+	described, failure := describe(ctx, kafka, topics)
+	if len(described) == 0 {
+		return nil, failure
 	}
-	inherited, err := brokerDefaults(ctx, admin, c)
-	if err != nil {
-		return nil, err
-	}
-	needed, err := findQueues(ctx, kafka, topics)
-	if err != nil {
+	inherited, brokersErr := brokerDefaults(ctx, admin, all)
+	queues, queuesErr := findQueues(ctx, kafka, topics)
+	if err := cmp.Or(brokersErr, queuesErr); err != nil {
 		return nil, err
 	}
 	// Topics that inherit their retention share their requests.
 	groups := map[transition][]string{}
 	for name, t := range described {
-		key := transition{before: t.limitsAfter(Change{}), startsCompaction: compactsAfter(t.configs, c) && !compactsAfter(t.configs, Change{})}
+		t.ownQueue = queues.configs[name] != nil
+		key := transition{before: t.limitsAfter(nil)}
 		t.configs = slices.Concat(t.configs, inherited)
-		key.after = t.limitsAfter(c)
+		key.after = t.limitsAfter(slices.Concat(byTopic[""], byTopic[name]))
 		groups[key] = append(groups[key], name)
 	}
 	for key, names := range groups {
-		found, err := measure(ctx, admin, names, key, needed, now)
-		if err != nil {
-			return nil, err
-		}
-		losses = append(losses, found...)
+		found, err := measure(ctx, admin, names, key, queues, now)
+		losses, failure = append(losses, found...), cmp.Or(failure, err)
 	}
 	slices.SortFunc(losses, func(a, b Loss) int { return cmp.Compare(a.Topic, b.Topic) })
 	grace := sync.OnceValue(func() time.Duration { return gracePeriod(ctx, kafka) })
@@ -90,87 +85,27 @@ func Predict(ctx context.Context, kafka *kgo.Client, c Change, now time.Time) (l
 			losses[i].Grace = grace()
 		}
 	}
-	return losses, nil
+	return losses, failure
 }
 
-// RuleOf returns the rule of a topic.
-func RuleOf(ctx context.Context, kafka *kgo.Client, name string) (keep.Rule, error) {
-	described, err := describe(ctx, kafka, []string{name})
-	return described[name].limitsAfter(Change{}).Rule, err
-}
-
-func describe(ctx context.Context, kafka *kgo.Client, names []string) (map[string]topic, error) {
-	described, err := kadm.NewClient(kafka).DescribeTopicConfigs(ctx, names...)
-	if err != nil {
-		return nil, err
-	}
-	topics, request := map[string]topic{}, kmsg.NewPtrDescribeConfigsRequest()
-	for _, t := range described {
-		if t.Err != nil {
-			return nil, t.Err
-		}
-		topics[t.Name] = topic{configs: t.Configs}
-		request.Resources = append(request.Resources, kmsg.DescribeConfigsRequestResource{
-			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: t.Name, ConfigNames: report.OfBuiltInRetention.Names(),
-		})
-	}
-	reports, err := request.RequestWith(ctx, kafka)
-	if err != nil {
-		return nil, err
-	}
-	for _, r := range reports.Resources {
-		for _, c := range r.Configs {
-			builtIn := c.Value != nil && report.OfBuiltInRetention.In(map[string]string{c.Name: *c.Value})
-			topics[r.ResourceName] = topic{configs: topics[r.ResourceName].configs, builtIn: builtIn}
-		}
-	}
-	return topics, nil
-}
-
-// brokerDefaults returns a broker's retention times, if the change may uncover one.
-func brokerDefaults(ctx context.Context, admin *kadm.Client, c Change) ([]kadm.Config, error) {
-	if !slices.ContainsFunc(c.Configs, func(a kadm.AlterConfig) bool {
-		return a.Op == kadm.DeleteConfig && slices.Contains(timeLimit.names, a.Name)
-	}) {
-		return nil, nil
-	}
-	brokers, err := admin.ListBrokers(ctx)
-	if err != nil || len(brokers) == 0 {
-		return nil, err
-	}
-	described, err := admin.DescribeBrokerConfigs(ctx, brokers[0].NodeID)
-	if err != nil || len(described) == 0 {
-		return nil, err
-	}
-	return slices.DeleteFunc(described[0].Configs, func(c kadm.Config) bool { return !slices.Contains(timeLimit.names, c.Key) }), described[0].Err
-}
-
-func measure(ctx context.Context, admin *kadm.Client, topics []string, t transition, needed offsets, now time.Time) (losses []Loss, err error) {
+func measure(ctx context.Context, admin *kadm.Client, topics []string, t transition, q queues, now time.Time) (losses []Loss, err error) {
 	before, after := t.before, t.after
-	var expired, jobs, surplusBefore, surplusAfter, compacted map[string]int64
-	if t.startsCompaction {
+	var expired, jobs, surplus, compacted map[string]int64
+	if after.compacts && !before.compacts {
 		compacted, err = retainedOffsets(ctx, admin, topics)
-		if err != nil {
-			return nil, err
-		}
 	}
-	if before.Rule != after.Rule && (after.RetentionMs >= 0 || after.FinishedMs > 0) {
-		expired, jobs, err = newlyExpired(ctx, admin, topics, t, needed, now)
-		if err != nil {
-			return nil, err
-		}
+	if err == nil && before.Rule != after.Rule && (after.RetentionMs >= 0 || after.FinishedMs > 0) {
+		expired, jobs, err = newlyExpired(ctx, admin, topics, t, q.needed, now)
 	}
-	if tighter(after.bytes, before.bytes) {
-		sizes, err := partitionSizes(ctx, admin)
-		if err != nil {
-			return nil, err
-		}
-		surplusBefore, surplusAfter = surplus(sizes, before.bytes), surplus(sizes, after.bytes)
+	if err == nil && uint64(after.bytes) < uint64(before.bytes) { // -1 is no limit
+		surplus, err = addedSurplus(ctx, admin, t)
+	}
+	if err != nil {
+		return nil, err
 	}
 	for _, name := range topics {
-		l := Loss{Topic: name, Offsets: expired[name], Jobs: jobs[name], Bytes: surplusAfter[name] - surplusBefore[name]}
-		l.Compacted = compacted[name]
-		if !l.IsEmpty() {
+		l := Loss{Topic: name, Offsets: expired[name], Jobs: jobs[name], Bytes: surplus[name], Compacted: compacted[name], CutShort: q.cutShort(name, t)}
+		if l != (Loss{Topic: name}) {
 			losses = append(losses, l)
 		}
 	}
@@ -231,8 +166,8 @@ func retainedOffsets(ctx context.Context, admin *kadm.Client, topics []string) (
 	return counts, cmp.Or(startErr, endErr, starts.Error(), ends.Error())
 }
 
-// partitionSizes returns the size of each partition's largest replica, without its remote part.
-func partitionSizes(ctx context.Context, admin *kadm.Client) (map[topicpartition.Name]int64, error) {
+// addedSurplus returns Loss.Bytes by topic. It goes by each partition's largest replica, without its remote part.
+func addedSurplus(ctx context.Context, admin *kadm.Client, t transition) (map[string]int64, error) {
 	dirs, err := admin.DescribeAllLogDirs(ctx, nil)
 	sizes := map[topicpartition.Name]int64{}
 	dirs.Each(func(d kadm.DescribedLogDir) {
@@ -241,17 +176,14 @@ func partitionSizes(ctx context.Context, admin *kadm.Client) (map[topicpartition
 			sizes[key] = max(sizes[key], p.Size)
 		})
 	})
-	return sizes, err
-}
-
-func surplus(sizes map[topicpartition.Name]int64, limit int64) map[string]int64 {
 	sums := map[string]int64{}
 	for p, size := range sizes {
-		if limit >= 0 {
-			sums[p.Topic] += max(size-limit, 0)
+		if t.before.bytes >= 0 {
+			size = min(size, t.before.bytes)
 		}
+		sums[p.Topic] += max(size-t.after.bytes, 0)
 	}
-	return sums
+	return sums, err
 }
 
 func waitsForGrace(configs []kadm.Config) bool {

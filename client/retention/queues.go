@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/client"
 	"sluice/protocol/ext/queuewire"
 	"sluice/protocol/topicpartition"
 )
@@ -15,14 +16,21 @@ import (
 // offsets has one offset for each partition.
 type offsets map[topicpartition.Name]int64
 
-// findQueues returns the first offset that a queue has not finished, in the partitions of some topics.
-// It misses the queues that the user may not describe, so their jobs count as records that nothing holds.
-func findQueues(ctx context.Context, kafka *kgo.Client, topics []string) (offsets, error) {
+// queues are those that read some topics.
+type queues struct {
+	configs map[string]map[string]string // by name
+	reading map[string][]string          // their names, by topic
+	needed  offsets                      // the first that one of them has not finished
+}
+
+// findQueues misses the queues that the user may not describe, so their jobs count as records that nothing holds.
+func findQueues(ctx context.Context, kafka *kgo.Client, topics []string) (queues, error) {
+	q := queues{map[string]map[string]string{}, map[string][]string{}, offsets{}}
 	list := kmsg.ListGroupsRequest{TypesFilter: []string{"share"}}
 	queuewire.Put(&list.UnknownTags, queuewire.Using{Topics: topics})
 	listed, err := list.RequestWith(ctx, kafka)
 	if err != nil {
-		return nil, err
+		return q, err
 	}
 	var describe kmsg.DescribeConfigsRequest
 	for _, g := range listed.Groups {
@@ -31,37 +39,52 @@ func findQueues(ctx context.Context, kafka *kgo.Client, topics []string) (offset
 		}
 	}
 	if len(describe.Resources) == 0 {
-		return nil, nil
+		return q, nil
 	}
 	described, err := describe.RequestWith(ctx, kafka)
 	if err != nil {
-		return nil, err
+		return q, err
 	}
 	var locate kmsg.DescribeShareGroupOffsetsRequest
 	for _, r := range described.Resources {
-		if slices.ContainsFunc(r.Configs, func(c kmsg.DescribeConfigsResponseResourceConfig) bool {
-			return strings.HasPrefix(c.Name, queuewire.GroupPrefix)
-		}) {
+		configs := map[string]string{}
+		for _, c := range r.Configs {
+			if strings.HasPrefix(c.Name, queuewire.GroupPrefix) {
+				configs[c.Name] = client.Text(c.Value)
+			}
+		}
+		if len(configs) > 0 {
+			q.configs[r.ResourceName] = configs
 			locate.Groups = append(locate.Groups, kmsg.DescribeShareGroupOffsetsRequestGroup{GroupID: r.ResourceName})
 		}
 	}
 	if len(locate.Groups) == 0 {
-		return nil, nil
+		return q, nil
 	}
 	located, err := locate.RequestWith(ctx, kafka)
 	if err != nil {
-		return nil, err
+		return q, err
 	}
-	needed := offsets{}
 	for _, g := range located.Groups {
 		for _, t := range g.Topics {
+			q.reading[t.Topic] = append(q.reading[t.Topic], g.GroupID)
 			for _, p := range t.Partitions {
 				key := topicpartition.Of(t.Topic, p.Partition)
-				if before, seen := needed[key]; !seen || p.StartOffset < before {
-					needed[key] = p.StartOffset
+				if before, seen := q.needed[key]; !seen || p.StartOffset < before {
+					q.needed[key] = p.StartOffset
 				}
 			}
 		}
 	}
-	return needed, nil
+	return q, nil
+}
+
+// cutShort returns Loss.CutShort. Such a change may delete nothing now, and every job later.
+func (q queues) cutShort(topic string, t transition) string {
+	for _, name := range slices.Sorted(slices.Values(q.reading[topic])) {
+		if wait := t.after.CutsShort(q.configs[name]); wait != "" && wait != t.before.CutsShort(q.configs[name]) {
+			return "the " + wait + " of queue " + name
+		}
+	}
+	return ""
 }

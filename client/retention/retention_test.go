@@ -35,9 +35,20 @@ func TestLimitsAfter(t *testing.T) {
 		"an overridden default": {configs(forEver), set(cluster, "log.retention.ms", "30"), "{-1 -1}"},
 		"only compacted":        {configs(), set(ofTopic, "cleanup.policy", "compact"), "{-1 -1}"},
 	} {
-		after := topic{configs: test.configs}.limitsAfter(test.change)
+		after := topic{configs: test.configs}.limitsAfter(changes{test.change})
 		if got := fmt.Sprintf("{%d %d}", after.RetentionMs, after.bytes); got != test.want {
 			t.Errorf("%s: %s, want %s", name, got, test.want)
+		}
+	}
+}
+
+func TestLimitsAfter_TwoBrokersLoseWhatEitherDoes(t *testing.T) {
+	set := func(ms string) Change {
+		return Change{Source: kmsg.ConfigSourceDynamicBrokerConfig, Configs: []kadm.AlterConfig{{Name: "log.retention.ms", Value: &ms}}}
+	}
+	for _, both := range []changes{{set("30"), set("-1")}, {set("-1"), set("30")}} {
+		if got := newTopic("", false).limitsAfter(both).RetentionMs; got != 30 {
+			t.Errorf("the retention is %d ms, want 30", got)
 		}
 	}
 }

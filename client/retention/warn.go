@@ -2,15 +2,14 @@ package retention
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/internal/units"
+	"sluice/protocol/ext/queuewire"
 )
 
 // predictTimeout keeps a partition without a leader from using up the caller's time.
@@ -25,17 +24,14 @@ type Forecast struct {
 }
 
 // Check is Predict within half of the context's time, so that the rest is left for the change.
-func Check(ctx context.Context, kafka *kgo.Client, c Change) Forecast {
+func Check(ctx context.Context, kafka *kgo.Client, all ...Change) Forecast {
 	timeout := predictTimeout
 	if deadline, bounded := ctx.Deadline(); bounded {
 		timeout = min(timeout, time.Until(deadline)/2)
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	losses, err := Predict(ctx, kafka, c, time.Now())
-	if errors.Is(err, kerr.UnknownTopicOrPartition) { // the change itself reports that
-		return Forecast{}
-	}
+	losses, err := Predict(ctx, kafka, time.Now(), all...)
 	return Forecast{losses, err}
 }
 
@@ -58,6 +54,9 @@ func (l Loss) String() string {
 	}
 	if l.Offsets > 0 || l.Bytes > 0 {
 		effects = append(effects, l.byRetention())
+	}
+	if l.CutShort != "" {
+		effects = append(effects, fmt.Sprintf("topic %s deletes jobs before %s ends, unless it gets %s=true", l.Topic, l.CutShort, queuewire.KeepUnfinished))
 	}
 	return "with this change, " + strings.Join(effects, ", and ")
 }

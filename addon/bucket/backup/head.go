@@ -36,7 +36,7 @@ type Head struct {
 	HighestProducerID record.ProducerID
 	Bytes, Missing    int64 // of the records that are there, and the offsets in holes
 	OldestMs          int64 // the lowest MaxTimestampMs of a segment
-	OldestWriteMs     int64 // the lowest RetainedFromMs(true) of a remote segment; 0 if there is none
+	OldestWriteMs     int64 // the earliest time by which a remote segment was both stamped and uploaded; 0 if there is none
 	NewestMs          int64
 
 	losses       []Loss             // as in Survey
@@ -143,7 +143,7 @@ func (h *Head) measure(last *catalog.Segment) error {
 		if span.Segment != nil {
 			h.Bytes += int64(span.Bytes)
 			h.OldestMs, h.NewestMs = min(h.OldestMs, span.MaxTimestampMs), max(h.NewestMs, span.MaxTimestampMs)
-			h.OldestWriteMs = min(cmp.Or(h.OldestWriteMs, math.MaxInt64), span.RetainedFromMs(true))
+			h.OldestWriteMs = min(cmp.Or(h.OldestWriteMs, math.MaxInt64), max(span.MaxTimestampMs, span.StartedMs))
 		}
 	}
 	h.reportMissingStart()

@@ -8,7 +8,6 @@ import (
 	"iter"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -20,7 +19,6 @@ import (
 	"sluice/addon/bucket/objstore"
 	"sluice/addon/bucket/term"
 	"sluice/protocol/ext/mirror"
-	"sluice/protocol/ext/queuewire"
 	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
 )
@@ -72,7 +70,8 @@ type Recoverable struct {
 	Heads map[int32]*Head
 	// Discarded has the segments after the cut of each partition in which a mirror has left no record.
 	Discarded map[int32][]*catalog.Segment
-	Queued    bool // a queue read the topic, or had its name
+	Queued    bool // a queue read the topic
+	OwnQueue  bool // a queue had its name
 
 	defaults         map[string]string // as in State
 	builtInRetention bool              // as in State
@@ -80,47 +79,6 @@ type Recoverable struct {
 	// store has, because another history may have written it.
 	deletedBefore map[int32]int64
 	graces        map[int32]grace.Record // as stored; Head.grace is the valid one
-}
-
-// config returns the value that the topic had, or "" if that is unknown.
-func (t *Recoverable) config(key string) string { return cmp.Or(t.Configs[key], t.defaults[key]) }
-
-// expires reports whether the topic may delete records without a request.
-func (t *Recoverable) expires() bool {
-	limited := func(key string) bool { return cmp.Or(t.config(key), "-1") != "-1" }
-	return t.config("retention.ms") != "-1" || limited("retention.bytes") || limited(queuewire.KeepFinishedMs) ||
-		strings.EqualFold(t.config(queuewire.DeleteOnAck), "true")
-}
-
-// Retention is a topic's retention time.
-type Retention struct {
-	Ms        int64
-	FromWrite bool // it is the built-in one, which keeps a backfill
-}
-
-// retention is the one that the topic had, and that a restore gives it.
-func (t *Recoverable) retention() Retention {
-	ms, _ := strconv.ParseInt(t.config("retention.ms"), 10, 64)
-	waits, unchosen := t.Configs[queuewire.KeepUnfinished], t.Configs["retention.ms"] == "" || mirror.PinsBuiltInRetention(t.Configs)
-	if t.Queued && (strings.EqualFold(waits, "true") || waits == "" && unchosen) { // it deletes only finished jobs
-		ms = -1
-	}
-	inherited := t.builtInRetention && t.Configs["retention.ms"] == ""
-	return Retention{Ms: ms, FromWrite: inherited || mirror.PinsBuiltInRetention(t.Configs)}
-}
-
-// Expired reports whether a retention would delete some of the topic's records.
-func (t *Recoverable) Expired(r Retention, nowMs int64) bool {
-	for _, h := range t.Heads {
-		oldestMs := h.OldestMs
-		if r.FromWrite {
-			oldestMs = cmp.Or(h.OldestWriteMs, nowMs)
-		}
-		if r.Ms > 0 && oldestMs < nowMs-r.Ms {
-			return true
-		}
-	}
-	return false
 }
 
 // Tiered reports whether the topic keeps records in the store.
@@ -363,12 +321,13 @@ func (s *Survey) ofSuccessor(c *catalog.Segment) bool {
 // chooseTopics joins the state's topics with those that only have segments. Such a topic was created
 // after the state, or deleted before it. It returns the folders of those that earlier clusters have left.
 func (s *Survey) chooseTopics(segments map[uuid.UUID][]*catalog.Segment) (unused []string) {
-	byName, queued := map[string]*Recoverable{}, s.State.queuedTopics()
+	byName := map[string]*Recoverable{}
 	for _, t := range s.State.Topics {
 		if s.Selection.includes(t.Name) {
-			byName[t.Name] = &Recoverable{Topic: t, Queued: queued[t.Name], defaults: s.State.Defaults, builtInRetention: s.State.BuiltInRetention}
+			byName[t.Name] = &Recoverable{Topic: t, defaults: s.State.Defaults, builtInRetention: s.State.BuiltInRetention}
 		}
 	}
+	s.State.markQueues(byName)
 	newest := func(id uuid.UUID) *catalog.Segment { return segments[id][len(segments[id])-1] }
 	ids := slices.SortedFunc(maps.Keys(segments), func(a, b uuid.UUID) int {
 		return cmp.Or(cmp.Compare(newest(a).StartedMs, newest(b).StartedMs), cmp.Compare(a.String(), b.String()))

@@ -84,14 +84,6 @@ func (s *Segment) NewestMs() int64 {
 	return s.MaxTimestampMs
 }
 
-// RetainedFromMs is NewestMs or, under a retention that counts from the write, the upload if that is later.
-func (s *Segment) RetainedFromMs(fromWrite bool) int64 {
-	if fromWrite {
-		return max(s.MaxTimestampMs, s.StartedMs)
-	}
-	return s.NewestMs()
-}
-
 // Valid reports whether the offsets and epochs are possible.
 func (s *Segment) Valid() bool {
 	if s.StartOffset < 0 || s.EndOffset <= s.StartOffset || s.Bytes < 0 || s.Index < 0 {

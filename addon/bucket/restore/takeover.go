@@ -13,6 +13,7 @@ import (
 	"sluice/addon/bucket/term"
 	"sluice/addon/bucket/tier"
 	"sluice/addon/bucket/tier/ownership"
+	"sluice/protocol/ext/keep"
 )
 
 var errStillWriting = errors.New("another cluster has written to the store during this command: stop its brokers, and run the command again. " +
@@ -193,13 +194,7 @@ func (s *Service) confirm(ctx context.Context, request backup.Request) (*backup.
 	}
 	if err == nil {
 		view := plan.View{Store: survey, OwnState: survey.Source != nil && survey.Source.Generation == own, Live: new(stateOf(s.Image())), NowMs: s.Clock.NowMs()}
-		view.Confirm(report, func(t backup.Topic, queued bool) backup.Retention {
-			rule := s.Config().Retention(s.Image(), t.Name)
-			if queued {
-				rule.RetentionMs = rule.JobsMs()
-			}
-			return backup.Retention{Ms: rule.RetentionMs, FromWrite: rule.RetainsFromWrite}
-		})
+		view.Confirm(report, func(topic string) keep.Rule { return s.Config().Retention(s.Image(), topic) })
 	}
 	report.Unconfirmed = true
 	if report.Refuse(request) || request.DryRun {

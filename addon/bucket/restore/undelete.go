@@ -47,12 +47,9 @@ func (r *run) planUndeletion(ctx context.Context, v *view) (u undeletion, _ erro
 	if !undoable {
 		return u, nil
 	}
-	keep := logplan.Retention{Ms: -1, Bytes: -1, NowMs: r.Clock.NowMs(), FromWrite: topic.Log.RetainsFromWrite}
+	keep := logplan.Retention{Rule: topic.Log.Rule, Bytes: -1, NowMs: r.Clock.NowMs(), Queued: v.head.Topic.Queued}
 	if topic.Log.Delete {
-		keep.Ms, keep.Bytes = topic.Log.RetentionMs, topic.Log.RetentionBytes
-	}
-	if v.head.Topic.Queued && topic.Log.WaitsForQueues {
-		keep.Ms = -1
+		keep.Bytes = topic.Log.RetentionBytes
 	}
 	u.Undeletion = logplan.Undelete(l, remote, stored, from, keep)
 	if len(u.Spans) > 0 {

@@ -27,7 +27,7 @@ func TestGrace_AMistakenRetentionIsUndone(t *testing.T) {
 		w.fill("t", "a")
 		w.fill("t", "b")
 		slip := retention.Change{Source: kmsg.ConfigSourceDynamicTopicConfig, Topic: "t", Configs: []kadm.AlterConfig{{Name: "retention.ms", Value: new("30")}}}
-		losses, err := retention.Predict(w.Context(), w.Kafka, slip, time.Now())
+		losses, err := retention.Predict(w.Context(), w.Kafka, time.Now(), slip)
 		w.Equal(fmt.Sprint(losses, err), "[with this change, retention deletes 2 offsets of topic t; to undo that, raise the retention and run `sluice recover t` within 24h0m0s] <nil>")
 		w.configure("t", "retention.ms", new("30"))
 		w.settle()

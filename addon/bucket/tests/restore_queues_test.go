@@ -37,7 +37,7 @@ func TestRestoredQueue_KeepsItsOldJobsInASharedTopic(t *testing.T) {
 	atSite(t, 1, func(s *site) {
 		w := s.start(machine{})
 		w.apply("brokers: [{name: default, configs: {log.retention.ms: 10000}}]\n" +
-			"topics: [{name: events, configs: {" + tiered + "}}]\nqueues: [{name: jobs, topic: events}]")
+			"topics: [{name: events, configs: {" + offloading + ", " + queuewire.KeepUnfinished + ": true}}]\nqueues: [{name: jobs, topic: events}]")
 		w.fill("events", "a")
 		w.sleep(time.Minute)
 		w.deleteTopic("events")
@@ -60,6 +60,58 @@ func TestRestoredQueue_KeepsItsOldJobsInASharedTopic(t *testing.T) {
 		jobs, err = w.Queues.Describe(w.Context(), "jobs")
 		w.Must(err)
 		w.Equal(jobs.Total(), "1")
+	})
+}
+
+// queuedTopics has a queue on each topic. The brokers' retention deletes the jobs only of shared.
+const queuedTopics = "brokers: [{name: default, configs: {log.retention.ms: 1h}}]\n" +
+	"topics: [{name: shared, configs: {" + offloading + "}}, {name: waiting, configs: {" + offloading + ", " + queuewire.KeepUnfinished + ": true}}]\n" +
+	"queues: [{name: a, topic: shared}, {name: b, topic: waiting}, {name: own, topic-configs: {" + offloading + "}}]"
+
+func (w *restoreWorld) fillQueuedTopics() {
+	w.apply(queuedTopics)
+	for _, topic := range []string{"own", "shared", "waiting"} {
+		w.fill(topic, "job")
+	}
+	w.sleep(time.Minute)
+}
+
+func (w *restoreWorld) queuedStarts() (starts []int64) {
+	for _, topic := range []string{"own", "shared", "waiting"} {
+		starts = append(starts, w.offset(topic, (*kadm.Client).ListStartOffsets))
+	}
+	return starts
+}
+
+func TestRestore_NamesTheTopicsWhoseJobsAConfirmationDeletes(t *testing.T) {
+	atSite(t, 1, func(s *site) {
+		old := s.start(machine{id: oldID})
+		old.fillQueuedTopics()
+		old.halt()
+		old.sleep(2 * time.Hour)
+		next := s.start(successorOf(oldID))
+		next.Equal(next.restore().Losses, "[topic shared has segments older than its retention.ms, which the cluster deletes once the restore is confirmed]")
+		next.Equal(next.command(backup.Request{Confirm: true, DryRun: true}).Losses, "[the segments of topic shared that are older than its retention.ms]")
+		next.command(backup.Request{Confirm: true})
+		next.sleep(time.Minute)
+		next.Equal(next.queuedStarts(), "[0 1 0]")
+	})
+}
+
+func TestUndelete_BringsBackTheJobsThatRetentionSpares(t *testing.T) {
+	atSite(t, 1, func(s *site) {
+		w := s.start(machine{})
+		w.fillQueuedTopics()
+		for _, topic := range []string{"own", "shared", "waiting"} {
+			w.configure(topic, "retention.bytes", new("0"))
+			w.settle()
+			w.configure(topic, "retention.bytes", nil)
+		}
+		w.apply("brokers: [{name: default, configs: {log.retention.ms: 10000}}]")
+		w.sleep(time.Minute)
+		w.Equal(w.queuedStarts(), "[1 1 1]")
+		w.Contains(w.restore("own", "shared", "waiting").Notes, "topic shared does not get back 1 offset")
+		w.Equal(w.queuedStarts(), "[0 1 0]")
 	})
 }
 

@@ -138,6 +138,11 @@ func alterConfig(c *call.Call, q configChange) (call.Empty, error) {
 	if err := checkBroker(c, q.ConfigResource); err != nil {
 		return call.Empty{}, err
 	}
+	if q.Kind == "group" {
+		if err := c.Queues().CheckWaits(c, q.Name, map[string]string{change.Name: call.TextOf(change.Value)}, nil); err != nil {
+			return call.Empty{}, err
+		}
+	}
 	return call.Empty{}, call.Refusal(topicschema.AlterConfigs(c, c.Client, configKinds[q.Kind].resource, q.Name, change))
 }
 

@@ -26,3 +26,16 @@ func TestAShorterRetentionIsForecastAndTakesEffect(t *testing.T) {
 		c.expect(0, "PUT "+shorter+`,"accept_loss":true}`, 200)
 	})
 }
+
+func TestADelayMustFitTheRetention(t *testing.T) {
+	t.Parallel()
+	withNodes(t, 1, broker.Config{}, func(c consoleWorld) {
+		const advice = "give that topic a longer retention.ms"
+		c.CreateTopic("t", 1, "retention.ms=3600000")
+		c.expect(0, `POST queue?queue=q {"topic":"t","delay_ms":7200000}`, 400, advice)
+		c.expect(0, `POST queue?queue=q {"topic":"t","delay_ms":60000}`, 200)
+		c.expect(0, `PUT queue/settings?queue=q {"delay_ms":7200000}`, 400, advice)
+		c.expect(0, `PUT configs?kind=group&name=q {"key":"sluice.share.delay.ms","value":"2h"}`, 400, advice)
+		c.expect(0, `PUT configs?kind=group&name=q {"key":"sluice.share.delay.ms","value":"30m"}`, 200)
+	})
+}

@@ -78,7 +78,6 @@ func checks() []check {
 		{configs: report.OfScrubber.Names(), run: checkDiverged},
 		{configs: report.OfQueueFailures.Names(), run: checkQueues},
 		{configs: report.OfStrayReader.Names(), run: checkStrayReaders},
-		{configs: report.OfOverdueQueue.Names(), run: checkOverdueQueues},
 		{configs: report.OfExpiringKey.Names(), run: checkAccessKeys},
 		{configs: balance.StatusReport.Names(), run: checkBalancer},
 		{run: checkDrains},

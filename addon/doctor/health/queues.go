@@ -6,7 +6,6 @@ import (
 
 	"sluice/internal/shell"
 	"sluice/internal/units"
-	"sluice/protocol/ext/queuewire"
 	"sluice/protocol/ext/report"
 )
 
@@ -64,24 +63,6 @@ func checkStrayReaders(c Cluster, f *findings) {
 			change = fmt.Sprintf("run its consumers or, if it needs none of those records, `sluice group delete %s --topic %s`", shell.Operand(s.Group), shell.Quote(s.Topic))
 		}
 		f.add(Warning, "queue-stray-reader", fmt.Sprintf("on broker %d, delete on ack keeps %s for %s", b.ID, units.Count(s.Records, "finished record"), reader), change)
-	}
-}
-
-// checkOverdueQueues finds queues for which a topic outgrows its retention.
-func checkOverdueQueues(c Cluster, f *findings) {
-	for _, b := range c.Brokers {
-		o := report.OfOverdueQueue.In(b.Configs)
-		if o == nil {
-			continue
-		}
-		what, change := "a topic waits for a queue that you may not describe", "run `sluice doctor` as an administrator"
-		if o.Topic != "" {
-			what = fmt.Sprintf("topic %s waits for queue %s", o.Topic, o.Queue)
-			change = fmt.Sprintf("run its workers or, to drop its jobs after the retention time, `sluice config set topic %s %s=false`",
-				shell.Operand(o.Topic), queuewire.KeepUnfinished)
-		}
-		age := (time.Duration(o.AgeMs) * time.Millisecond).Round(time.Second)
-		f.add(Warning, "queue-holds-retention", fmt.Sprintf("on broker %d, the retention of %s, whose oldest job is %s old", b.ID, what, age), change)
 	}
 }
 

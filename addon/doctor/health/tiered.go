@@ -80,7 +80,8 @@ func checkBackup(c Cluster, f *findings) {
 // tiered topic, so while uploads wait, lowering it would cost the remote records and free nothing.
 func roomOn(b Broker) string {
 	if b.Tiering().LagBytes == 0 && !b.storeFails() {
-		return "free up space, or lower a topic's retention.bytes or retention.ms; on a tiered topic, lower only the local.retention configs"
+		return "free up space, or lower a topic's retention.bytes or retention.ms, and its segment.ms, since only whole segments go; " +
+			"on a tiered topic, lower only the local.retention configs"
 	}
 	return "let the uploads to tiered storage succeed, which frees the disk, or add space; " +
 		"do not lower the retention of a tiered topic, which would delete its remote records and free nothing"

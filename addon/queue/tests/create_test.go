@@ -207,22 +207,6 @@ func TestCreate_KeepsUnfinishedJobsPastTheBrokersRetention(t *testing.T) {
 	}
 }
 
-func TestCreate_RefusesATopicWhoseRetentionIsTooShort(t *testing.T) {
-	t.Parallel()
-	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
-		w.Must(w.Admin.CreateTopic(w.Context(), 1, 1, map[string]*string{"retention.ms": new("3600000")}, "events"))
-		for _, spec := range []queue.Spec{{TTL: 2 * time.Hour}, {Delay: 2 * time.Hour}} {
-			spec.Name = "q"
-			spec.Topic = "events"
-			if _, err := w.Queues.Create(w.Context(), spec); !strings.Contains(fmt.Sprint(err), "retention.ms") {
-				w.Errorf("%+v: %v", spec, err)
-			}
-			wantError(w, queue.ErrNotFound)(w.Queues.Describe(w.Context(), "q"))
-		}
-		w.CreateQueue(queue.Spec{Name: "q", Topic: "events", TTL: time.Hour})
-	})
-}
-
 func TestCreate_UsesKafkasConfigsWithinKafkasBounds(t *testing.T) {
 	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {

@@ -65,7 +65,8 @@ func (m *keepModel) expired(t *keptTopic, offset int64, sure bool) bool {
 	case t.configs["retention.ms"] != "":
 		old = older(t.configs["retention.ms"])
 	case m.brokers != "":
-		old, waits = older(m.brokers), true
+		_, waits = t.queues[t.name]
+		old = older(m.brokers)
 	default:
 		old, waits = time.Since(r.stamped) > week && time.Since(r.written) > week, true
 	}
@@ -211,7 +212,7 @@ func (m *keepModel) configure(t *keptTopic, key, value string) {
 	if key == "log.retention.ms" {
 		change.Source, change.Topic = kmsg.ConfigSourceDynamicDefaultBrokerConfig, ""
 	}
-	losses, err := retention.Predict(m.Context(), m.Kafka, change, time.Now())
+	losses, err := retention.Predict(m.Context(), m.Kafka, time.Now(), change)
 	m.Must(err)
 	if change.Topic == "" {
 		m.Must(m.Admin.AlterBrokerConfigs(m.Context(), change.Configs))
@@ -360,10 +361,10 @@ func runKeepModel(t *testing.T, seed uint64, bucket brokertest.Bucket) {
 	m.restartAfter(4*day, false)
 	m.check()
 
-	// Old jobs reach a new queue before any sweep has seen it.
+	// Old jobs reach a new queue before any sweep has seen it. Only those in its own topic stay.
 	m.configure(m.topics[0], "log.retention.ms", fmt.Sprint((2 * day).Milliseconds()))
-	for _, topic := range m.topics {
-		m.toggleQueue(topic, "on-"+topic.name)
+	for i, topic := range m.topics {
+		m.toggleQueue(topic, []string{"", "on-"}[(int(seed)+i)%2]+topic.name)
 		m.send(topic, 30*day)
 	}
 	m.check()

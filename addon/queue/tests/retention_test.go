@@ -57,17 +57,35 @@ func TestRetention_OfAnExistingTopic(t *testing.T) {
 	}
 }
 
-func TestRetention_OfTheBrokersWaitsForAQueueAndTheTopicsDoesNot(t *testing.T) {
+func TestRetention_OfTheBrokersWaitsOnlyInAQueuesOwnTopic(t *testing.T) {
 	t.Parallel()
-	for _, ttl := range []time.Duration{0, 3 * week} { // without one, it may be set later
-		brokertest.Run(t, 1, func(w *brokertest.Cluster) {
-			w.CreateQueue(queue.Spec{Name: "q", Topic: "events", TTL: ttl})
-			w.Send("events", "job")
-			w.Equal(startAfter(w, 2*week, "events"), "0")
-			w.Set(kmsg.ConfigResourceTypeTopic, "events", "retention.ms", "3600000")
-			w.Equal(startAfter(w, time.Second, "events"), "1")
-		}, "log.retention.hours=168")
-	}
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q"})
+		w.CreateQueue(queue.Spec{Name: "abandoned", Topic: "events"})
+		w.Send("q", "job")
+		w.Send("events", "job")
+		w.Equal([]int64{startAfter(w, 2*week, "q"), startAfter(w, time.Second, "events")}, "[0 1]")
+		w.Set(kmsg.ConfigResourceTypeTopic, "q", "retention.ms", "3600000")
+		w.Equal(startAfter(w, time.Second, "q"), "1")
+	}, "log.retention.hours=168")
+}
+
+// Release 0.10 has stored a retention.ms of -1 beside delete on ack, and documented that an idle group keeps the jobs.
+func TestRetention_AStoredOneOfDeleteOnAckHoldsUntilItIsRemoved(t *testing.T) {
+	t.Parallel()
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q", DeleteOnAck: true, TopicConfigs: map[string]string{"retention.ms": "-1"}})
+		w.Must(w.Admin.CommitAllOffsets(w.Context(), "stray", kadm.Offsets{"q": {0: {Topic: "q"}}}))
+		w.Send("q", "done")
+		w.Take(w.Worker("q", "q"), "done", kgo.AckAccept)
+		w.Equal(startAfter(w, time.Hour, "q"), "0")
+		w.Send("q", fmt.Sprint("later delay-ms=", (9*week).Milliseconds()))
+		w.Equal(startAfter(w, 2*week, "q"), "0")
+		w.Must(w.Admin.AlterTopicConfigs(w.Context(), []kadm.AlterConfig{{Op: kadm.DeleteConfig, Name: "retention.ms"}}, "q"))
+		w.Converge()
+		w.Equal(startAfter(w, time.Hour, "q"), "1")
+		w.Counts("q", "delayed=1")
+	})
 }
 
 // In each case the last sweep has found that no queue reads the topic.
@@ -84,8 +102,8 @@ func TestRetention_KeepsTheJobsOfANewQueue(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			brokertest.Run(t, 1, func(w *brokertest.Cluster) {
-				w.CreateTopic("empty", 1)
-				w.CreateTopic("filled", 1)
+				w.CreateTopic("empty", 1, queuewire.KeepUnfinished+"=true")
+				w.CreateTopic("filled", 1, queuewire.KeepUnfinished+"=true")
 				w.Send("filled", "job")
 				w.CreateQueue(queue.Spec{Name: "earlier"})
 				w.Pass(31 * time.Second)
@@ -141,12 +159,22 @@ func TestRetention_KeepsTheTopicOfAQueueWithoutItsGroup(t *testing.T) {
 
 func TestRetention_OfATopicThatOnlyHasAQueuesName(t *testing.T) {
 	t.Parallel()
-	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
-		w.CreateQueue(queue.Spec{Name: "q", Topic: "events"})
-		w.CreateTopic("q", 1)
-		w.Send("q", "record")
-		w.Equal(startAfter(w, 2*week, "q"), "1")
-	})
+	for name, lose := range map[string]func(*brokertest.Cluster){
+		"the queue reads another": func(*brokertest.Cluster) {},
+		"it has lost that":        func(w *brokertest.Cluster) { w.Must(w.Admin.DeleteTopic(w.Context(), "events")) },
+		"it has lost its group":   func(w *brokertest.Cluster) { w.Must(w.Queues.DeleteProgress(w.Context(), "q")) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+				w.CreateQueue(queue.Spec{Name: "q", Topic: "events"})
+				w.CreateTopic("q", 1)
+				w.Send("q", "record")
+				lose(w)
+				w.Pass(time.Second)
+				w.Equal(startAfter(w, 2*week, "q"), "1")
+			})
+		})
+	}
 }
 
 func TestRetention_WarnsOfWaitingJobs(t *testing.T) {
@@ -162,5 +190,23 @@ func TestRetention_WarnsOfWaitingJobs(t *testing.T) {
 		}
 		w.Equal(retention.Check(w.Context(), w.Kafka, change).Warnings(),
 			"[with this change, retention deletes 3 offsets of topic events, among them up to 2 waiting jobs]")
+	})
+}
+
+// No job is old enough to go yet, but none would last until it is due.
+func TestRetention_WarnsOfADelayThatItCutsShort(t *testing.T) {
+	t.Parallel()
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "own", Delay: 2 * time.Hour})
+		w.CreateQueue(queue.Spec{Name: "q", Topic: "events", Delay: 2 * time.Hour})
+		warnings := func(ms string, others ...retention.Change) []string {
+			brokers := retention.Change{Source: kmsg.ConfigSourceDynamicDefaultBrokerConfig, Configs: []kadm.AlterConfig{{Name: "log.retention.ms", Value: &ms}}}
+			return retention.Check(w.Context(), w.Kafka, append(others, brokers)...).Warnings()
+		}
+		w.Equal(warnings("3600000"), "[with this change, topic events deletes jobs before the delay of queue q ends, unless it gets "+queuewire.KeepUnfinished+"=true]")
+		w.Equal(warnings("10800000"), "[]")
+		w.Equal(warnings("3600000", retention.OfTopic("events", map[string]string{queuewire.KeepUnfinished: "true"}, nil)), "[]")
+		w.Set(kmsg.ConfigResourceTypeBroker, "", "log.retention.ms", "3600000")
+		w.Equal(warnings("5400000"), "[]") // no worse than before
 	})
 }

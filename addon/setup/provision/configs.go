@@ -109,6 +109,11 @@ func (p *planner) resource(k configKind) func(context.Context, setup.Resource) e
 		if len(changes) == 0 {
 			return nil
 		}
+		if k == groupKind {
+			if err := p.known.queues.CheckWaits(ctx, r.Name, r.Configs, p.plannedRetentions); err != nil {
+				return err
+			}
+		}
 		err = topicschema.ValidateConfigs(ctx, p.Kafka, k.resource, k.onWire(r.Name), changes...)
 		if errors.Is(err, topicschema.ErrMisread) {
 			err = p.refuse(r.Place, "%v", err)
@@ -122,7 +127,7 @@ func (p *planner) resource(k configKind) func(context.Context, setup.Resource) e
 		p.add(r.Place, step, func(ctx context.Context, c *connection) error {
 			return topicschema.AlterConfigs(ctx, c.kafka, k.resource, k.onWire(r.Name), changes...)
 		})
-		p.forecast(ctx, k, r.Name, changes)
+		p.noteChanges(k, r.Name, changes)
 		return nil
 	}
 }
@@ -175,48 +180,25 @@ func describeChanges(changes []client.ConfigChange) string {
 	return pairs(shown)
 }
 
-// forecast adds the records that changes of configs delete to the plan.
-func (p *planner) forecast(ctx context.Context, k configKind, name string, changes []client.ConfigChange) {
+// noteChanges adds changes of a topic's or a broker's configs to those whose losses the plan forecasts.
+func (p *planner) noteChanges(k configKind, name string, changes []client.ConfigChange) {
 	if k == groupKind || k == clientMetricsKind {
 		return
 	}
-	change := retention.Change{Source: k.source, Topic: name}
+	change := retention.Change{Source: k.source}
+	if k == topicKind {
+		change.Topic = name
+	}
 	for _, c := range changes {
 		change.Configs = append(change.Configs, kadm.AlterConfig{Name: c.Name, Op: kadm.IncrementalOp(c.Op), Value: c.Value})
 	}
-	found, all := retention.Check(ctx, p.Kafka, change), &p.plan.Retention
-	all.Unknown = cmp.Or(all.Unknown, found.Unknown)
-	for _, l := range found.Losses {
-		if k != topicKind {
-			l = p.inheritedPart(l)
-		}
-		if !l.IsEmpty() {
-			all.Losses = append(all.Losses, l)
-		}
-	}
+	p.retentions[change.Topic] = append(p.retentions[change.Topic], change)
 }
 
-// inheritedPart returns what is left of the loss from a broker's config once the topic has the file's configs.
-// Without it, a file that exempts a topic from a shorter default would be refused although it deletes nothing.
-func (p *planner) inheritedPart(l retention.Loss) retention.Loss {
-	declared := p.declaredTopics[l.Topic]
-	if declared == nil {
-		return l
-	}
-	configs := declared.Configs
-	if policy, set := configs["cleanup.policy"]; set && !strings.Contains(policy, "delete") {
-		return retention.Loss{}
-	}
-	if _, set := configs["cleanup.policy"]; set {
-		l.Compacted = 0
-	}
-	if _, set := configs["retention.ms"]; set {
-		l.Offsets, l.Jobs = 0, 0
-	}
-	if _, set := configs["retention.bytes"]; set {
-		l.Bytes = 0
-	}
-	return l
+// plannedRetentions is a queue.Planned, so that one file can lengthen both a retention and a queue's delay.
+func (p *planner) plannedRetentions(topic string) []retention.Change {
+	t := cmp.Or(p.declaredTopics[topic], p.ownTopics[topic], &setup.Topic{})
+	return append(slices.Clone(p.retentions[""]), retention.OfTopic(topic, t.Configs, t.Unset))
 }
 
 // secretKey matches the broker configs whose values must stay out of logs.

@@ -23,6 +23,7 @@ func (p *planner) queue(ctx context.Context, q setup.Queue) error {
 	spec := q.Spec()
 	spec.DeadLettersReady = spec.DeadLettersReady || p.declaresDeadLetters(q)
 	spec.DeadLetterChanges = p.topicChanges[spec.OwnDeadLetterTopic()]
+	spec.Planned = p.plannedRetentions
 	change, err := p.known.queues.Pending(ctx, spec)
 	if err != nil {
 		return err

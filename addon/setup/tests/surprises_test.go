@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"sluice/addon/setup"
 	"sluice/client"
 	"sluice/protocol/ext/queuewire"
@@ -51,7 +53,36 @@ func TestApply_AQueueKeepsTheRecordsOfADeclaredTopic(t *testing.T) {
 	})
 }
 
-// A queue gives the topic that it creates the broker's retention time, for finished records only.
+func TestApply_AQueuesWaitMustFitTheRetentionThatTheFileLeaves(t *testing.T) {
+	t.Parallel()
+	const later = "queues: [{name: q, topic: events, delay: 2h}]\n"
+	for _, before := range []string{"", "queues: [{name: q, topic: events}, {name: own, topic-configs: {retention.ms: 1h}}]"} {
+		for _, file := range []string{
+			later + "topics: [{name: events, configs: {retention.ms: 3h}}]",
+			later + "topics: [{name: events, configs: {" + queuewire.KeepUnfinished + ": true}}]",
+			later + "brokers: [{name: default, configs: {log.retention.ms: 3h}}]",
+			"queues: [{name: own, ttl: 2h, topic-configs: {retention.ms: 2h}}]",
+			"queues: [{name: own, ttl: 2h, topic-configs: {retention.ms: null}}]",
+		} {
+			synctest.Test(t, func(t *testing.T) {
+				w := startProvisioned(t, 1, "")
+				w.apply("brokers: [{name: default, configs: {log.retention.ms: 1h}}]\n" + before)
+				refused := []string{later, "queues: [{name: own, ttl: 2h, topic-configs: {retention.ms: 1h}}]"}
+				if before != "" {
+					refused = append(refused, "groups: [{name: q, configs: {"+queuewire.DelayMs+": 2h}}]")
+				}
+				for _, file := range refused {
+					_, err := w.plan(file)
+					w.Contains(err, "give that topic a longer retention.ms")
+				}
+				w.apply(file)
+				w.equal(w.apply(file), "")
+			})
+		}
+	}
+}
+
+// A queue of release 0.10 has given the topic that it created the broker's retention time, for finished records only.
 func TestApply_ARetentionReplacesThatOfFinishedJobs(t *testing.T) {
 	t.Parallel()
 	for topic, files := range map[string][2]string{
@@ -60,7 +91,9 @@ func TestApply_ARetentionReplacesThatOfFinishedJobs(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			w := startProvisioned(t, 1, "")
-			w.apply("brokers: [{name: default, configs: {log.retention.ms: 1m}}]\n" + files[0])
+			w.apply(files[0])
+			w.Set(kmsg.ConfigResourceTypeTopic, topic, "retention.ms", "-1")
+			w.Set(kmsg.ConfigResourceTypeTopic, topic, queuewire.KeepFinishedMs, "60000")
 			w.apply(files[1])
 			w.equal(w.apply(files[1]), "")
 			w.Equal(fmt.Sprint(topic, w.finish(topic, 11*time.Minute)), topic+"true")

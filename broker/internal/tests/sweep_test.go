@@ -142,12 +142,14 @@ func TestRetention_ASilentCoordinatorHoldsOnlyTheTopicsOfQueues(t *testing.T) {
 func TestRetention_ASilentCoordinatorMayHaveAQueueThatNoSweepHasSeen(t *testing.T) {
 	t.Parallel()
 	brokertest.Run(t, 3, func(w *brokertest.Cluster) {
-		w.Must(w.Admin.CreateTopics(w.Context(), 1, 3, nil, "t"))
+		w.Must(w.Admin.CreateTopics(w.Context(), 1, 3, map[string]*string{queuewire.KeepUnfinished: new("true")}, "t"))
+		w.Must(w.Admin.CreateTopics(w.Context(), 1, 3, nil, "unrelated"))
 		w.Converge()
 		w.CreateQueue(queue.Spec{Name: "earlier", NoDeadLetters: true})
 		w.Pass(time.Second)
 		w.CreateQueue(queue.Spec{Name: "q", Topic: "t", NoDeadLetters: true})
 		w.Send("t", "0")
+		w.Send("unrelated", "0")
 		silent := w.Admin.FindGroupCoordinators(w.Context(), "q")["q"].NodeID - 1
 		running := w.Addresses()[(silent+1)%3]
 		w.Must(w.Nodes[silent].Stop(w.Context()))
@@ -155,6 +157,7 @@ func TestRetention_ASilentCoordinatorMayHaveAQueueThatNoSweepHasSeen(t *testing.
 		w.Admin = kadm.NewClient(w.Client(kgo.SeedBrokers(running)))
 		w.Pass(2 * time.Minute)
 		wantLogStart(w, "0")
+		w.Equal(w.SumOf(w.Admin.ListStartOffsets(w.Context(), "unrelated")), "1") // its retention waits for no queue
 	}, "offsets.topic.replication.factor=1", "log.retention.ms=60000", "log.retention.check.interval.ms=5000")
 }
 
@@ -230,32 +233,6 @@ func TestDeleteOnAck_TheDoctorNamesAStrayReader(t *testing.T) {
 		wantLogStart(w, "2")
 		w.Equal(doctorFinds(w, "queue-stray-reader"), "false")
 	}, "authorizer.class.name="+config.StandardAuthorizer, "allow.everyone.if.no.acl.found=true")
-}
-
-func TestRetention_TheDoctorNamesAQueueThatHoldsIt(t *testing.T) {
-	t.Parallel()
-	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
-		findsAfter := func(d time.Duration, text string) bool {
-			w.Must(w.Controls.AdvanceClock(w.Context(), d))
-			w.Pass(time.Minute)
-			return doctorFinds(w, text)
-		}
-		w.CreateTopic("t", 1)
-		w.CreateQueue(queue.Spec{Name: "forgotten", Topic: "t", Delay: 2 * time.Hour})
-		w.Send("t", "0", "1")
-		w.Equal(findsAfter(2*time.Hour, "queue-holds-retention"), "false") // the job has only just become due
-		w.Equal(findsAfter(2*time.Hour, "topic t waits for queue forgotten"), "true")
-
-		hide := kadm.NewACLs().Groups("forgotten").Allow("User:other").Operations(kadm.OpRead).ResourcePatternType(kadm.ACLPatternLiteral)
-		w.Must(w.Admin.CreateACLs(w.Context(), hide))
-		w.Converge()
-		w.Equal([]bool{doctorFinds(w, "queue-holds-retention"), doctorFinds(w, "forgotten")}, "[true false]")
-
-		w.Must(w.Admin.AlterTopicConfigs(w.Context(), []kadm.AlterConfig{{Name: queuewire.KeepUnfinished, Value: new("false")}}, "t"))
-		w.Converge()
-		w.Equal(findsAfter(time.Second, "queue-holds-retention"), "false")
-		wantLogStart(w, "2")
-	}, "log.retention.hours=1", "authorizer.class.name="+config.StandardAuthorizer, "allow.everyone.if.no.acl.found=true")
 }
 
 func TestKeepFinished_DeletesOldRecordsThatNoQueueNeeds(t *testing.T) {

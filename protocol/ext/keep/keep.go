@@ -1,29 +1,28 @@
 // Package keep has the one rule for the age at which a record goes. The brokers apply it to local and
-// remote segments, and the commands predict a change of configs with it. docs/start/usage.md has its table.
+// remote segments, and the commands and a restore predict deletions with it. docs/start/usage.md has
+// its table.
 //
 // Everything here is a pure function.
 package keep
 
-// Chooser says who has chosen a topic's retention time.
-type Chooser int8
+import (
+	"strconv"
+	"strings"
 
-// The choosers.
-const (
-	Nobody Chooser = iota // the retention is the built-in one
-	Brokers
-	Topic
+	"sluice/protocol/ext/mirror"
+	"sluice/protocol/ext/queuewire"
 )
 
-// Settings are the facts about a topic that decide its Rule.
-type Settings struct {
-	RetentionMs int64 // the effective retention.ms; negative for none
-	ChosenBy    Chooser
-	Waits       *bool // sluice.retention.waits.for.queues; nil if unset
-	FinishedMs  int64 // sluice.finished.retention.ms; negative for none
-	Copy        bool  // a mirror writes the topic
+// Topic has the facts that decide a Rule.
+type Topic struct {
+	Configs   map[string]string // those that are set on the topic
+	Deletes   bool              // its cleanup policy has delete
+	OwnQueue  bool              // a queue has its name
+	BrokersMs int64             // the retention time that it would inherit; negative for none
+	BuiltIn   bool              // nobody has set that time
 }
 
-// Rule is when a topic whose cleanup policy has delete removes records by their age.
+// Rule is when a topic removes records by their age.
 type Rule struct {
 	RetentionMs      int64 // negative for none
 	RetainsFromWrite bool  // RetentionMs must also have passed since the record's first write
@@ -32,21 +31,42 @@ type Rule struct {
 }
 
 // Of returns a topic's rule.
-func Of(s Settings) Rule {
-	r := Rule{RetentionMs: s.RetentionMs, RetainsFromWrite: s.ChosenBy == Nobody}
-	// Most server.properties set a retention time, and whoever wrote it did not think of jobs.
-	r.WaitsForQueues = s.ChosenBy != Topic
-	if s.Waits != nil {
-		r.WaitsForQueues = *s.Waits
+func Of(t Topic) Rule {
+	if !t.Deletes {
+		return Rule{RetentionMs: -1}
 	}
-	// A rehearsal on a copy finishes jobs that are still due on the source, so none counts as finished there.
-	if s.Copy && s.Waits != nil && *s.Waits {
+	r := Rule{RetentionMs: t.BrokersMs}
+	ownMs, hasOwn := number(t.Configs["retention.ms"])
+	if hasOwn {
+		r.RetentionMs = ownMs
+	}
+	switch {
+	case t.BuiltIn && !hasOwn, mirror.PinsBuiltInRetention(t.Configs):
+		r.RetainsFromWrite, r.WaitsForQueues = true, true
+	case !hasOwn:
+		// Most server.properties set a time, and whoever wrote it did not think of jobs. But on a shared
+		// topic, an abandoned queue must not outrank it.
+		r.WaitsForQueues = t.OwnQueue
+	}
+	told := strings.TrimSpace(t.Configs[queuewire.KeepUnfinished])
+	if told != "" {
+		r.WaitsForQueues = strings.EqualFold(told, "true")
+	}
+	// A rehearsal on a mirror's copy finishes jobs that are still due on the source, so none counts as
+	// finished there.
+	isCopy := t.Configs[mirror.MarkKey] != ""
+	if isCopy && told != "" && r.WaitsForQueues {
 		r.RetentionMs = -1
 	}
-	if s.FinishedMs >= 0 && !s.Copy {
-		r.FinishedMs = max(s.FinishedMs, 1)
+	if ms, set := number(t.Configs[queuewire.KeepFinishedMs]); set && ms >= 0 && !isCopy {
+		r.FinishedMs = max(ms, 1)
 	}
 	return r
+}
+
+func number(config string) (_ int64, set bool) {
+	n, err := strconv.ParseInt(strings.TrimSpace(config), 10, 64)
+	return n, err == nil
 }
 
 // Record is what the rule asks about a record, or about the newest one of a segment.
@@ -74,4 +94,21 @@ func (r Rule) JobsMs() int64 {
 		return -1
 	}
 	return r.RetentionMs
+}
+
+// Waits has, for each group config by which a queue keeps jobs waiting, its name in a message.
+var Waits = []struct{ Config, Name string }{
+	{queuewire.DelayMs, "delay"}, {queuewire.BackoffMs, "back-off"}, {queuewire.BackoffMaxMs, "maximum back-off"}, {queuewire.TTLMs, "TTL"},
+}
+
+// CutsShort returns the name of a wait in a queue's configs before whose end a job would go, or "".
+func (r Rule) CutsShort(queue map[string]string) string {
+	for _, w := range Waits {
+		ms, _ := number(queue[w.Config])
+		// A job may go at the end of its TTL, but must still be there at the end of another wait.
+		if limit := r.JobsMs(); limit >= 0 && ms > 0 && (ms > limit || ms == limit && w.Config != queuewire.TTLMs) {
+			return w.Name
+		}
+	}
+	return ""
 }

@@ -1,34 +1,70 @@
 package keep
 
-import "testing"
+import (
+	"strings"
+	"testing"
+
+	"sluice/protocol/ext/mirror"
+	"sluice/protocol/ext/queuewire"
+)
+
+func configs(text string) map[string]string {
+	names := strings.NewReplacer("waits", queuewire.KeepUnfinished, "finished", queuewire.KeepFinishedMs, "copy", mirror.MarkKey, "pin", mirror.FromWriteKey)
+	all := map[string]string{}
+	for pair := range strings.FieldsSeq(text) {
+		key, value, _ := strings.Cut(pair, "=")
+		all[names.Replace(key)] = value
+	}
+	return all
+}
 
 func TestRule(t *testing.T) {
-	const limit, old, young = 100, 101, 100
+	const limit, old, young = 604800000, 604800001, 604800000
+	const own = "retention.ms=604800000 "
 	finished, job := Record{AgeMs: old, SinceWriteMs: old}, Record{AgeMs: old, SinceWriteMs: old, Needed: true}
 	backfill, fresh := Record{AgeMs: old, SinceWriteMs: young}, Record{AgeMs: young, SinceWriteMs: old}
 	for name, test := range map[string]struct {
-		change func(*Settings)
-		goes   [3]bool // finished, job, backfill
+		topic Topic
+		goes  [3]bool // finished, job, backfill
 	}{
-		"built in":          {func(*Settings) {}, [3]bool{true, false, false}},
-		"the brokers'":      {func(s *Settings) { s.ChosenBy = Brokers }, [3]bool{true, false, true}},
-		"the topic's":       {func(s *Settings) { s.ChosenBy = Topic }, [3]bool{true, true, true}},
-		"told to wait":      {func(s *Settings) { s.ChosenBy, s.Waits = Topic, new(true) }, [3]bool{true, false, true}},
-		"told not to wait":  {func(s *Settings) { s.Waits = new(false) }, [3]bool{true, true, false}},
-		"a copy that waits": {func(s *Settings) { s.Copy, s.Waits, s.FinishedMs = true, new(true), limit }, [3]bool{}},
-		"another copy":      {func(s *Settings) { s.Copy, s.Waits = true, new(false) }, [3]bool{true, true, false}},
+		"built in":                   {Topic{BuiltIn: true}, [3]bool{true, false, false}},
+		"built in, pinned":           {Topic{Configs: configs(own + "pin=true")}, [3]bool{true, false, false}},
+		"the brokers', shared":       {Topic{}, [3]bool{true, true, true}},
+		"the brokers', a queue's":    {Topic{OwnQueue: true}, [3]bool{true, false, true}},
+		"the topic's":                {Topic{Configs: configs(own), OwnQueue: true, BuiltIn: true}, [3]bool{true, true, true}},
+		"the topic's, told to wait":  {Topic{Configs: configs(own + "waits=TRUE")}, [3]bool{true, false, true}},
+		"the brokers', told to wait": {Topic{Configs: configs("waits=true")}, [3]bool{true, false, true}},
+		"told not to wait":           {Topic{Configs: configs("waits=false"), BuiltIn: true}, [3]bool{true, true, false}},
+		"a copy that waits":          {Topic{Configs: configs("copy=m waits=true finished=0")}, [3]bool{}},
+		"another copy":               {Topic{Configs: configs("copy=m waits=false"), BuiltIn: true}, [3]bool{true, true, false}},
 		// What release 0.10 has stored on the topics that its queues created.
-		"a finished retention": {func(s *Settings) { s.ChosenBy, s.RetentionMs, s.FinishedMs = Topic, -1, limit }, [3]bool{true, false, true}},
-		"none":                 {func(s *Settings) { s.ChosenBy, s.RetentionMs = Topic, -1 }, [3]bool{}},
+		"a finished retention": {Topic{Configs: configs("retention.ms=-1 finished=604800000")}, [3]bool{true, false, true}},
+		"none":                 {Topic{Configs: configs("retention.ms=-1")}, [3]bool{}},
 	} {
-		s := Settings{RetentionMs: limit, FinishedMs: -1}
-		test.change(&s)
-		r := Of(s)
+		if r := Of(test.topic); r.Removes(finished) {
+			t.Errorf("%s: removes a record without delete in the cleanup policy", name)
+		}
+		test.topic.Deletes, test.topic.BrokersMs = true, limit
+		r := Of(test.topic)
 		if got := [3]bool{r.Removes(finished), r.Removes(job), r.Removes(backfill)}; got != test.goes || r.Removes(fresh) {
 			t.Errorf("%s: removes %v, want %v; a fresh record: %v", name, got, test.goes, r.Removes(fresh))
 		}
 		if drops := r.JobsMs() >= 0; drops != test.goes[1] {
 			t.Errorf("%s: JobsMs is %d", name, r.JobsMs())
+		}
+	}
+}
+
+func TestCutsShort(t *testing.T) {
+	for queue, want := range map[string]string{
+		queuewire.DelayMs + "=99": "", queuewire.DelayMs + "=100": "delay", queuewire.TTLMs + "=100": "", queuewire.TTLMs + "=101": "TTL",
+		queuewire.BackoffMs + "=100": "back-off", queuewire.BackoffMaxMs + "=100": "maximum back-off", queuewire.DedupWindowMs + "=101": "",
+	} {
+		if got := (Rule{RetentionMs: 100}).CutsShort(configs(queue)); got != want {
+			t.Errorf("%s: %q, want %q", queue, got, want)
+		}
+		if got := (Rule{RetentionMs: 100, WaitsForQueues: true}).CutsShort(configs(queue)); got != "" {
+			t.Errorf("%s: a retention that waits cuts the %s short", queue, got)
 		}
 	}
 }

@@ -30,8 +30,6 @@ var (
 	OfGrowingTopics = JSON[[]string]("sluice.growing.topics")
 	// OfStrayReader has no names unless the user may describe the group and the topic.
 	OfStrayReader = JSON[*StrayReader]("sluice.queue.stray.reader")
-	// OfOverdueQueue likewise.
-	OfOverdueQueue = JSON[*OverdueQueue]("sluice.queue.overdue")
 	// OfBuiltInRetention says that nobody has set the retention time, so that it counts from a record's
 	// arrival. A config's source cannot tell: it is "default" too if log.retention.hours is set. A topic
 	// has this report as well; a broker's is about new topics.
@@ -142,13 +140,6 @@ type Heap struct {
 type ExpiringKey struct {
 	ID        string `json:"id"`
 	ExpiresMs int64  `json:"expiresMs"`
-}
-
-// OverdueQueue is a queue whose oldest job keeps a topic's records beyond their retention time.
-type OverdueQueue struct {
-	Queue string `json:"queue,omitempty"`
-	Topic string `json:"topic,omitempty"`
-	AgeMs int64  `json:"age_ms"`
 }
 
 // StrayReader is a group without members for which delete on ack keeps records that another has finished.

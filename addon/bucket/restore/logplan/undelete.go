@@ -5,13 +5,16 @@ package logplan
 import (
 	"sluice/addon/bucket/catalog"
 	"sluice/addon/bucket/grace"
+	"sluice/protocol/ext/keep"
 	"sluice/storage/epoch"
 )
 
-// Retention is a topic's total retention. A negative limit is none.
+// Retention is a topic's total retention at one time.
 type Retention struct {
-	Ms, Bytes, NowMs int64
-	FromWrite        bool // as partlog.Config.RetainsFromWrite
+	keep.Rule
+	Bytes  int64 // negative for no limit
+	NowMs  int64
+	Queued bool // a queue may need any record
 }
 
 // Undeletion is how a log's start moves back.
@@ -43,7 +46,7 @@ func (p Partition) MostDeleted() *Log {
 
 // Undelete plans how a log returns to an earlier start offset, as far as its copies allow. deleted is the
 // partition's grace record.
-func Undelete(l *Log, remote *catalog.Partition, deleted grace.Record, from int64, keep Retention) (u Undeletion) {
+func Undelete(l *Log, remote *catalog.Partition, deleted grace.Record, from int64, r Retention) (u Undeletion) {
 	known := deleted.History(catalog.ExtendBack(l.Epochs, l.History))
 	lineage := catalog.Lineage{Remote: remote, History: known, LogEndOffset: l.EndOffset}.Completed()
 	u.history = lineage.History
@@ -68,8 +71,8 @@ func Undelete(l *Log, remote *catalog.Partition, deleted grace.Record, from int6
 			continue
 		}
 		bytes -= int64(first.Bytes)
-		tooOld := keep.Ms >= 0 && keep.NowMs-first.RetainedFromMs(keep.FromWrite) > keep.Ms
-		tooLarge := keep.Bytes >= 0 && bytes >= keep.Bytes
+		tooOld := r.Removes(keep.Record{AgeMs: r.NowMs - first.NewestMs(), SinceWriteMs: r.NowMs - first.StartedMs, Needed: r.Queued})
+		tooLarge := r.Bytes >= 0 && bytes >= r.Bytes
 		if !tooOld && !tooLarge {
 			break
 		}

@@ -14,7 +14,7 @@ import (
 )
 
 func TestUndelete(t *testing.T) {
-	forEver := Retention{Ms: -1, Bytes: -1}
+	forEver := Retention{RetentionMs: -1, Bytes: -1}
 	for name, test := range map[string]struct {
 		from, start int64
 		keep        Retention
@@ -25,8 +25,8 @@ func TestUndelete(t *testing.T) {
 		"within segments":          {5, 15, forEver, -1, "[5..10 10..15] [{0 5} {1 10}] 10 0"},
 		"a gap at the end":         {10, 23, forEver, -1, "[10..20 gap..23] [{1 10}] 10 0"},
 		"only a gap":               {20, 25, forEver, -1, "[] [] 0 0"},
-		"too old":                  {0, 20, Retention{Ms: 85, Bytes: -1, NowMs: 100}, -1, "[10..20] [{1 10}] 10 10"},
-		"too large":                {0, 20, Retention{Ms: -1, Bytes: 200}, -1, "[10..20] [{1 10}] 10 10"},
+		"too old":                  {0, 20, Retention{RetentionMs: 85, Bytes: -1, NowMs: 100}, -1, "[10..20] [{1 10}] 10 10"},
+		"too large":                {0, 20, Retention{RetentionMs: -1, Bytes: 200}, -1, "[10..20] [{1 10}] 10 10"},
 		"a rewind has cut the end": {0, 20, forEver, 2, "[0..10 10..20] [{0 0} {1 10}] 20 0"},
 		"a later segment is gone":  {0, 30, forEver, 1, "[25..30] [{2 25}] 5 0"},
 	} {

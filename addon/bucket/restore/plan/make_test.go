@@ -14,6 +14,7 @@ import (
 	"sluice/addon/bucket/catalog"
 	"sluice/addon/bucket/logcopy"
 	"sluice/addon/bucket/restore/logplan"
+	"sluice/protocol/ext/keep"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
@@ -185,8 +186,8 @@ func runRestore(t *testing.T, d *datadriven.TestData) (lines []string) {
 func runConfirm(t *testing.T, d *datadriven.TestData) []string {
 	v, r := viewOf(t, d), backup.NewReport()
 	v.NowMs = 100
-	v.Confirm(r, func(topic backup.Topic, _ bool) backup.Retention {
-		return backup.Retention{Ms: map[string]int64{"old": 1}[topic.Name]}
+	v.Confirm(r, func(topic string) keep.Rule {
+		return keep.Rule{RetentionMs: cmp.Or(map[string]int64{"old": 1}[topic], -1)}
 	})
 	return append(r.Losses, fmt.Sprint("damage: ", len(r.Damage)))
 }

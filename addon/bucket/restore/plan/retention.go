@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"sluice/addon/bucket/backup"
+	"sluice/protocol/ext/keep"
 	"sluice/protocol/ext/mirror"
 	"sluice/protocol/ext/queuewire"
 )
@@ -53,9 +54,9 @@ func (p *Plan) keepRetention() {
 				changed[key+"="+value] = append(changed[key+"="+value], t.Name)
 			}
 		}
-		// The old brokers' retention time spared the jobs of the topic's queues, and the topic's would not.
+		// The old brokers' retention time spared the jobs in a queue's own topic, and the topic's would not.
 		chosen := configs["retention.ms"] != t.Configs["retention.ms"] && !mirror.PinsBuiltInRetention(configs)
-		if t.Queued && chosen && configs[queuewire.KeepUnfinished] == "" {
+		if t.OwnQueue && t.Queued && chosen && configs[queuewire.KeepUnfinished] == "" {
 			configs[queuewire.KeepUnfinished] = "true"
 		}
 		t.Configs = configs
@@ -90,13 +91,13 @@ func assumeDefaults(t *backup.Recoverable, defaults map[string]string, nowMs int
 }
 
 // Confirm reports what a confirmation lets retention delete, and what an unfinished restore leaves behind.
-func (v *View) Confirm(report *backup.Report, retention func(live backup.Topic, queued bool) backup.Retention) {
+func (v *View) Confirm(report *backup.Report, retention func(topic string) keep.Rule) {
 	live := topicsByID(v.Live)
 	var absent []string
 	for _, t := range v.Store.Topics {
 		if topic, exists := live[t.ID]; !exists {
 			absent = append(absent, t.Name)
-		} else if t.Expired(retention(topic, t.Queued), v.NowMs) {
+		} else if t.Expired(retention(topic.Name), v.NowMs) {
 			report.Lose("the segments of topic %s that are older than its retention.ms", t.Name)
 		}
 	}

@@ -23,11 +23,7 @@ func WarnOfLoss(ctx context.Context, cmd *cobra.Command, c *connect.Client, kind
 	change := retention.Change{Source: kmsg.ConfigSourceDynamicBrokerConfig, Configs: changes}
 	switch {
 	case kind == "group":
-		configs := map[string]string{}
-		for _, change := range changes {
-			configs[change.Name] = client.Text(change.Value)
-		}
-		for _, warning := range queue.NewClient(c.Client).Forecast(ctx, name, configs) {
+		for _, warning := range queue.NewClient(c.Client).Forecast(ctx, name, valuesOf(changes)) {
 			output.Warn(cmd.ErrOrStderr(), warning)
 		}
 		return
@@ -40,4 +36,13 @@ func WarnOfLoss(ctx context.Context, cmd *cobra.Command, c *connect.Client, kind
 	for _, warning := range retention.Check(ctx, c.Client, change).Warnings() {
 		fmt.Fprintln(cmd.ErrOrStderr(), "warning:", output.Clean(warning))
 	}
+}
+
+// valuesOf returns changes by the config's name, with "" for a removal.
+func valuesOf(changes []kadm.AlterConfig) map[string]string {
+	values := map[string]string{}
+	for _, change := range changes {
+		values[change.Name] = client.Text(change.Value)
+	}
+	return values
 }
