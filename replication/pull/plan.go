@@ -35,16 +35,12 @@ type Log interface {
 	StartAt(leaderEpoch record.LeaderEpoch, offset int64) (partition.Position, error)
 	// LocalEpochEnd is the largest epoch of the log that is not above epoch, and where it ends.
 	LocalEpochEnd(epoch record.LeaderEpoch) partition.EpochEnd
-}
-
-// shrinkingLog is a Log that can delete old records while it accepts no appends.
-type shrinkingLog interface {
+	// FollowLogStart deletes the records below the leader's start, also while the log accepts no appends.
 	FollowLogStart(leaderEpoch record.LeaderEpoch, leaderStartOffset int64) error
-}
-
-// compactedLog is a Log that tells removal.StartOver from a truncation, which reports lost records.
-type compactedLog interface {
+	// StartOver obeys removal.StartOver. Unlike a truncation, it reports no lost records.
 	StartOver(leaderEpoch record.LeaderEpoch) (partition.Position, error)
+	// StartAfterTiered continues the log after its remote part; see tiered.go.
+	StartAfterTiered(leaderEpoch record.LeaderEpoch, leader partition.TieredOffsets) (partition.Position, error)
 }
 
 // Throttle is the replication quota for throttled replicas outside the ISR (leader and
@@ -345,10 +341,6 @@ func (p *Plan) release(nowMs int64) {
 			return false
 		}
 		if one.Log.Ready(nowMs) != nil {
-			if _, shrinks := one.Log.(shrinkingLog); !shrinks {
-				p.postpone(one, nowMs)
-				return false
-			}
 			one.state = wantsSpace
 		}
 		one.heldUntilMs = 0

@@ -112,6 +112,20 @@ func (l *epochLog) StartOver(record.LeaderEpoch) (partition.Position, error) {
 	return l.Position(), nil
 }
 
+func (l *epochLog) StartAfterTiered(epoch record.LeaderEpoch, leader partition.TieredOffsets) (partition.Position, error) {
+	if err := l.err; err != nil {
+		l.err = nil
+		return partition.Position{}, err
+	}
+	l.did("continues after %+v", leader)
+	return l.StartAt(epoch, leader.LocalLogStartOffset)
+}
+
+func (l *epochLog) FollowLogStart(_ record.LeaderEpoch, offset int64) error {
+	l.did("deletes below %d", offset)
+	return nil
+}
+
 func (l *epochLog) LocalEpochEnd(epoch record.LeaderEpoch) partition.EpochEnd {
 	found := partition.EpochEnd{LeaderEpoch: record.NoLeaderEpoch, EndOffset: record.NoOffset}
 	for i, e := range l.epochs {
@@ -171,12 +185,12 @@ func (h *harness) run(d *datadriven.TestData) string {
 		}
 		h.logs[key(name, i)] = l
 		return ""
-	case "assign": // NAME epoch=N [throttled] [tiered] [shrinks]
+	case "assign": // NAME epoch=N [throttled]
 		name, i := parsePart(d.CmdArgs[0].Key)
 		var epoch int
 		d.ScanArgs(h.t, "epoch", &epoch)
 		h.plan.Assign(Assignment{
-			Key: key(name, i), Topic: name, LeaderEpoch: record.LeaderEpoch(epoch), Log: h.logs[key(name, i)].withAbilities(d), Throttled: d.HasArg("throttled"),
+			Key: key(name, i), Topic: name, LeaderEpoch: record.LeaderEpoch(epoch), Log: h.logs[key(name, i)], Throttled: d.HasArg("throttled"),
 			InSync: func() bool { return h.inSync },
 		})
 	case "remove":

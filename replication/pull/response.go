@@ -74,7 +74,7 @@ func (p *Plan) fetchedPartition(k topicpartition.Key, answer *kmsg.FetchResponse
 	if one == nil || one.state != fetching || one.heldUntilMs > 0 || was.leaderEpoch != one.LeaderEpoch || was.fetchOffset != one.fetchOffset {
 		return // reassigned since the request
 	}
-	if _, tiered := one.Log.(tieredLog); tiered && answer.ErrorCode == kerr.OffsetMovedToTieredStorage.Code && answer.LogStartOffset >= 0 {
+	if answer.ErrorCode == kerr.OffsetMovedToTieredStorage.Code && answer.LogStartOffset >= 0 {
 		p.movedToTiered(one, answer.LogStartOffset)
 		return
 	}
@@ -220,7 +220,7 @@ func (p *Plan) offsetListed(one *part, answer *kmsg.ListOffsetsResponseTopicPart
 // backs off again, and release decides whether it can fetch.
 func (p *Plan) followLogStart(one *part, leaderStartOffset, nowMs int64) {
 	one.state = fetching
-	if err := one.Log.(shrinkingLog).FollowLogStart(one.LeaderEpoch, leaderStartOffset); err != nil {
+	if err := one.Log.FollowLogStart(one.LeaderEpoch, leaderStartOffset); err != nil {
 		p.handleLogError(one, "advance the log start offset", err, nowMs)
 		return
 	}

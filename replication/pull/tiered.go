@@ -20,11 +20,6 @@ import (
 // With the default backoff, that is about the timeout of a request to the store.
 const attemptsPerHead = 32
 
-// tieredLog is a Log that can continue after its remote part.
-type tieredLog interface {
-	StartAfterTiered(leaderEpoch record.LeaderEpoch, leader partition.TieredOffsets) (partition.Position, error)
-}
-
 func (p *Plan) movedToTiered(one *part, leaderStartOffset int64) {
 	one.tiered = partition.TieredOffsets{LogStartOffset: leaderStartOffset}
 	one.state = wantsLocalStart
@@ -45,7 +40,7 @@ func (p *Plan) tieredOffsetListed(one *part, answer *kmsg.ListOffsetsResponseTop
 }
 
 func (p *Plan) startAfterTiered(one *part, nowMs int64) {
-	at, err := one.Log.(tieredLog).StartAfterTiered(one.LeaderEpoch, one.tiered)
+	at, err := one.Log.StartAfterTiered(one.LeaderEpoch, one.tiered)
 	one.state = fetching
 	switch {
 	case errors.As(err, new(*partition.Loading)):

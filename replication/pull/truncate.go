@@ -25,8 +25,8 @@ type truncation struct {
 // leader's largest epoch at or below the follower's last epoch. If the follower lacks that epoch,
 // the next fetch narrows it further (KIP-279, KIP-595).
 func (p *Plan) diverged(one *part, end partition.EpochEnd) {
-	if log, ok := one.Log.(compactedLog); ok && end == removal.StartOver {
-		p.truncateLater(one, func(epoch record.LeaderEpoch, _ int64) (partition.Position, error) { return log.StartOver(epoch) }, 0)
+	if end == removal.StartOver {
+		p.truncateLater(one, func(epoch record.LeaderEpoch, _ int64) (partition.Position, error) { return one.Log.StartOver(epoch) }, 0)
 		return
 	}
 	own, at := one.Log.LocalEpochEnd(end.LeaderEpoch), one.Log.Position()
