@@ -10,6 +10,7 @@ import (
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"
 	"sluice/replication/quorum"
+	"sluice/storage/batchscan"
 	"sluice/storage/checkpoint"
 	"sluice/storage/segment"
 	"sluice/storage/vfs"
@@ -160,6 +161,7 @@ func (s *survey) checkSegment(name string, last bool) error {
 	if err != nil {
 		return err
 	}
+	var scanner batchscan.Scanner
 	for position := int64(0); position >= 0; {
 		position, err = segment.ScanValid(f, position, size, s.next, func(b record.Batch, at segment.Location) error {
 			s.checkBatch(name, b, at)
@@ -168,14 +170,14 @@ func (s *survey) checkSegment(name string, last bool) error {
 		if err != nil || position == size {
 			return err
 		}
-		tail, err := segment.InspectTail(f, position, size, min(s.next, s.intactEnd))
+		tail, err := scanner.Tail(f, position, size, min(s.next, s.intactEnd))
 		if err != nil {
 			return err
 		}
 		if s.damage == nil && !s.closed && s.next >= s.committed && (s.marked || last && tail.NextHeader < 0) {
-			s.torn, err = tail.Torn(f, position, size)
-			if s.torn || err != nil {
-				return err
+			s.torn = tail.Torn
+			if s.torn {
+				return nil
 			}
 		}
 		s.found("%s: the batch at offset %d (byte %d) is corrupt or truncated", name, s.next, position)

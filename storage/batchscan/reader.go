@@ -2,6 +2,7 @@ package batchscan
 
 import (
 	"cmp"
+	"errors"
 	"hash/crc32"
 	"io"
 
@@ -38,7 +39,10 @@ func (r *reader) view(position, n int64) []byte {
 	if position < r.start || position+n > r.start+int64(len(r.buffer)) {
 		r.start, r.buffer = position, r.buffer[:min(bufferBytes, r.Size-position, max(n, r.aheadTo-position))]
 		if read, err := r.File.ReadAt(r.buffer, position); read < len(r.buffer) {
-			r.err = cmp.Or(r.err, err, io.ErrUnexpectedEOF)
+			if err == nil || errors.Is(err, io.EOF) { // a caller could take io.EOF for a regular end
+				err = io.ErrUnexpectedEOF
+			}
+			r.err = cmp.Or(r.err, err)
 		}
 	}
 	return r.buffer[position-r.start:]
@@ -62,18 +66,18 @@ func (r *reader) headerAt(position int64) (b Batch, crc uint32, reason string) {
 		return Batch{}, 0, "incomplete batch"
 	}
 	h := record.Batch(r.view(position, record.HeaderBytes))
-	b = Batch{
-		Position: position, EndPosition: position + record.SizeOf(h),
-		BaseOffset: h.BaseOffset(), NextOffset: h.NextOffset(),
-		MaxTimestampMs: h.MaxTimestamp(), Epoch: h.LeaderEpoch(),
+	return Describe(h, position), h.CRC(), r.flaw(h, position)
+}
+
+// flaw says why the header at position is not well-formed, or is empty.
+func (r *reader) flaw(h record.Batch, position int64) string {
+	switch size := record.SizeOf(h); {
+	case h.Magic() != record.CurrentMagic || size < record.HeaderBytes:
+		return "invalid batch header"
+	case position+size > r.Size:
+		return "incomplete batch"
 	}
-	switch {
-	case h.Magic() != record.CurrentMagic || record.SizeOf(h) < record.HeaderBytes:
-		reason = "invalid batch header"
-	case b.EndPosition > r.Size:
-		reason = "incomplete batch"
-	}
-	return b, h.CRC(), reason
+	return ""
 }
 
 // batchAt is headerAt with a check of the CRC.

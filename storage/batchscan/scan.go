@@ -1,5 +1,5 @@
 // Package batchscan divides a segment file into valid batches and damaged ranges. It is the
-// deterministic core of the scrubber, of the check of each read, and of `sluice repair`.
+// deterministic core of recovery, of the scrubber, of the check of each read, and of `sluice repair`.
 //
 // A batch's CRC does not cover its first 17 bytes, so each of those fields has its own check:
 //
@@ -45,12 +45,21 @@ func (d Damage) MayHoldMarker(file io.ReaderAt) bool {
 	return record.SizeOf(header) != d.Bytes() || header.NextOffset() != d.EndOffset || header.IsControl() || d.Bytes() == markerBytes
 }
 
-// Batch describes a batch whose CRC matches.
+// Batch describes a batch. A scan returns only those whose CRC matches.
 type Batch struct {
 	Position, EndPosition  int64
 	BaseOffset, NextOffset int64
 	MaxTimestampMs         int64
 	Epoch                  record.LeaderEpoch
+}
+
+// Describe decodes the header of the batch at a position. It verifies nothing.
+func Describe(header record.Batch, position int64) Batch {
+	return Batch{
+		Position: position, EndPosition: position + record.SizeOf(header),
+		BaseOffset: header.BaseOffset(), NextOffset: header.NextOffset(),
+		MaxTimestampMs: header.MaxTimestamp(), Epoch: header.LeaderEpoch(),
+	}
 }
 
 // UnknownEnd is the EndOffset of a log's last segment when the log end offset is not known.
@@ -74,7 +83,10 @@ type Input struct {
 
 // Scanner keeps a read buffer between scans. The zero value is ready; it is not safe for
 // concurrent use.
-type Scanner struct{ buffer []byte }
+type Scanner struct {
+	buffer []byte
+	prefix Prefix // here, so that a scan allocates nothing
+}
 
 // Scan calls visit for each valid batch until visit returns false, and returns the damage up to
 // that batch in file order. It fails only if the file cannot be read.
@@ -108,12 +120,17 @@ func (s *Scanner) Intact(in Input, until int64) (last Batch, reason string, err 
 	return w.last, w.reason, w.err
 }
 
-func (s *Scanner) begin(in Input, until int64, visit func(Batch) bool) walk {
+// reader returns one that verifies the batches before the position until.
+func (s *Scanner) reader(in Input, until int64) reader {
 	if s.buffer == nil {
 		s.buffer = make([]byte, bufferBytes)
 	}
+	return reader{Input: in, buffer: s.buffer[:0], wanted: until, aheadTo: until + record.HeaderBytes}
+}
+
+func (s *Scanner) begin(in Input, until int64, visit func(Batch) bool) walk {
 	return walk{
-		reader: reader{Input: in, buffer: s.buffer[:0], wanted: until, aheadTo: until + record.HeaderBytes}, visit: visit,
+		reader: s.reader(in, until), visit: visit,
 		last: Batch{EndPosition: in.Position, NextOffset: in.FirstOffset, Epoch: in.EpochBefore},
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"sluice/protocol/record"
+	"sluice/storage/batchscan"
 	"sluice/storage/segment"
 	"sluice/storage/vfs"
 )
@@ -141,12 +142,12 @@ func (l *Log) noteDivergedEnd() error {
 // loss. following are the segments after s.
 func (l *Log) keepTail(r *Recovery, s *segment.Segment, f vfs.File, position, size int64, following []*segment.Segment) error {
 	from := s.NextOffset()
-	tail, torn, err := inspectTail(f, position, size, from)
+	tail, err := new(batchscan.Scanner).Tail(f, position, size, from)
 	if err != nil || tail.Partial() {
 		return err
 	}
 	switch {
-	case torn:
+	case tail.Torn:
 	case len(following) > 0:
 		l.noteLoss(s.BaseOffset(), from, following[len(following)-1].BaseOffset())
 	case tail.NextHeader >= 0:
@@ -161,15 +162,6 @@ func (l *Log) keepTail(r *Recovery, s *segment.Segment, f vfs.File, position, si
 		l.noteLoss(s.BaseOffset(), from, to)
 	}
 	return l.keep(r, from, io.NewSectionReader(f, position, size-position))
-}
-
-// inspectTail also reports whether a crash explains the invalid batch at position.
-func inspectTail(f vfs.File, position, size, nextOffset int64) (tail segment.Tail, torn bool, err error) {
-	tail, err = segment.InspectTail(f, position, size, nextOffset)
-	if err == nil {
-		torn, err = tail.Torn(f, position, size)
-	}
-	return tail, torn, err
 }
 
 // keep copies bytes that recovery is about to remove to the directory r.KeptIn.

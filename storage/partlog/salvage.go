@@ -68,8 +68,9 @@ func (l *Log) damageToSkip(s *segment.Segment, f vfs.File, position, size int64,
 		return nil, nil
 	}
 	from := s.NextOffset()
+	var scanner batchscan.Scanner
 	if from >= l.salvage.SyncedTo {
-		if _, torn, err := inspectTail(f, position, size, from); torn || err != nil {
+		if tail, err := scanner.Tail(f, position, size, from); tail.Torn || err != nil {
 			return nil, err
 		}
 	}
@@ -80,7 +81,7 @@ func (l *Log) damageToSkip(s *segment.Segment, f vfs.File, position, size int64,
 	if len(following) > 0 {
 		in.EndOffset = following[0].BaseOffset()
 	}
-	damage, err := new(batchscan.Scanner).Scan(in, func(batchscan.Batch) bool { return true })
+	damage, err := scanner.Scan(in, func(batchscan.Batch) bool { return true })
 	if err != nil || len(damage) == 0 {
 		return nil, err
 	}

@@ -6,8 +6,11 @@ import (
 	"hash/crc32"
 
 	"sluice/protocol/record"
+	"sluice/storage/batchscan"
 	"sluice/storage/vfs"
 )
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // Fingerprint summarizes the index contents that readers trust without consulting the log: the
 // whole transaction index, the size of the other two indexes and the largest timestamp. It reads
@@ -56,7 +59,7 @@ func (s *Segment) Audit(visit func(header record.Batch) bool) (Audit, error) {
 			return a, err
 		}
 		if b.IsControl() {
-			b = make(record.Batch, min(at.Bytes, recoverBytes))
+			b = make(record.Batch, min(at.Bytes, batchscan.MaxControlBytes))
 			if err := vfs.ReadFull(f, b, at.Position); err != nil {
 				return a, err
 			}
@@ -70,39 +73,4 @@ func (s *Segment) Audit(visit func(header record.Batch) bool) (Audit, error) {
 		a.NextOffset, a.UnreadBytes = at.NextOffset, size-sc.position
 	}
 	return a, nil
-}
-
-// confirmOffsetEntry reports whether an offset index entry matches the log. A mismatch marks the
-// segment as suspect.
-func (s *Segment) confirmOffsetEntry(e offsetEntry) (bool, error) {
-	if e.position >= 0 && e.position+record.HeaderBytes <= s.size.Load() {
-		f, err := s.log.acquire()
-		if err != nil {
-			return false, err
-		}
-		defer s.log.release()
-		block := blocks.Get().(*[blockBytes]byte)
-		defer blocks.Put(block)
-		header := record.Batch(block[:record.HeaderBytes])
-		if err := vfs.ReadFull(f, header, e.position); err != nil {
-			return false, err
-		}
-		if header.Magic() == record.CurrentMagic && header.LastOffset() == s.baseOffset+e.relative {
-			return true, nil
-		}
-	}
-	s.suspect.Store(true)
-	return false, nil
-}
-
-// confirmTimeEntry is confirmOffsetEntry for the time index.
-func (s *Segment) confirmTimeEntry(e timeEntry) (matches bool, err error) {
-	err = s.Visit(s.baseOffset+e.relative, func(header record.Batch) (bool, error) {
-		matches = header.MaxTimestamp() == e.timestampMs
-		return false, nil
-	})
-	if err == nil && !matches {
-		s.suspect.Store(true)
-	}
-	return matches, err
 }

@@ -374,9 +374,10 @@ func TestAborted(t *testing.T) {
 
 // TestRecover_LargeBatch recovers a batch larger than the read buffer, intact and with one bad byte.
 func TestRecover_LargeBatch(t *testing.T) {
+	const largeBytes = 1 << 20
 	for _, bad := range []bool{false, true} {
 		s, mem := newSegment(t, 0, NewHandles(5))
-		if err := errors.Join(s.Append(batchAt(t, 0, 1, 1, 100), 0), s.Append(batchAt(t, 1, 1, 3, recoverBytes), 0), s.Append(batchAt(t, 4, 1, 1, 100), 0)); err != nil {
+		if err := errors.Join(s.Append(batchAt(t, 0, 1, 1, 100), 0), s.Append(batchAt(t, 1, 1, 3, largeBytes), 0), s.Append(batchAt(t, 4, 1, 1, 100), 0)); err != nil {
 			t.Fatal(err)
 		}
 		if bad {
@@ -384,7 +385,7 @@ func TestRecover_LargeBatch(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if _, err := f.WriteAt([]byte{7}, 2*recoverBytes); err != nil {
+			if _, err := f.WriteAt([]byte{7}, 2*largeBytes); err != nil {
 				t.Fatal(err)
 			}
 			s.ReleaseLog()

@@ -1,5 +1,8 @@
 package segment
 
+// The offset and time indexes have no checksum, so an entry is checked against its batch: by a read before it
+// relies on that entry, and by the scrubber for all entries.
+
 import (
 	"cmp"
 	"errors"
@@ -7,8 +10,52 @@ import (
 	"io/fs"
 	"slices"
 
+	"sluice/protocol/record"
 	"sluice/storage/batchscan"
+	"sluice/storage/vfs"
 )
+
+func (s *Segment) offsetEntryMatches(e offsetEntry, b batchscan.Batch) bool {
+	return e.position == b.Position && s.baseOffset+e.relative == b.NextOffset-1
+}
+
+// timeEntryMatches takes the batch that has the entry's offset.
+func timeEntryMatches(e timeEntry, b batchscan.Batch) bool { return e.timestampMs == b.MaxTimestampMs }
+
+// confirmOffsetEntry reports whether an offset index entry matches the log. A mismatch marks the
+// segment as suspect.
+func (s *Segment) confirmOffsetEntry(e offsetEntry) (bool, error) {
+	if e.position >= 0 && e.position+record.HeaderBytes <= s.size.Load() {
+		f, err := s.log.acquire()
+		if err != nil {
+			return false, err
+		}
+		defer s.log.release()
+		block := blocks.Get().(*[blockBytes]byte)
+		defer blocks.Put(block)
+		header := record.Batch(block[:record.HeaderBytes])
+		if err := vfs.ReadFull(f, header, e.position); err != nil {
+			return false, err
+		}
+		if header.Magic() == record.CurrentMagic && s.offsetEntryMatches(e, batchscan.Describe(header, e.position)) {
+			return true, nil
+		}
+	}
+	s.suspect.Store(true)
+	return false, nil
+}
+
+// confirmTimeEntry is confirmOffsetEntry for the time index.
+func (s *Segment) confirmTimeEntry(e timeEntry) (matches bool, err error) {
+	err = s.Visit(s.baseOffset+e.relative, func(header record.Batch) (bool, error) {
+		matches = timeEntryMatches(e, batchscan.Describe(header, 0))
+		return false, nil
+	})
+	if err == nil && !matches {
+		s.suspect.Store(true)
+	}
+	return matches, err
+}
 
 // IndexesMatch reports whether the offset and time indexes agree with a run of consecutive valid
 // batches. Runs that together cover the segment check every entry, even one that is out of order.
@@ -30,13 +77,13 @@ func (s *Segment) indexesMatch(run []batchscan.Batch) (bool, error) {
 		return false, err
 	}
 	ok, err := s.entriesMatch(&s.offsets.index, offsetKey, run, func(entry []byte, b batchscan.Batch) bool {
-		return positionKey(entry) == b.Position
+		return s.offsetEntryMatches(decodeOffsetEntry(entry), b)
 	})
 	if !ok || err != nil {
 		return false, err
 	}
 	return s.entriesMatch(&s.times.index, timeOffsetKey, run, func(entry []byte, b batchscan.Batch) bool {
-		return timeKey(entry) == b.MaxTimestampMs
+		return timeEntryMatches(decodeTimeEntry(entry), b)
 	})
 }
 
