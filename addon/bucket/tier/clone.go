@@ -51,7 +51,8 @@ func (s *Service) ruleOutOriginal(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		switch o.watch.Judge(claim, seen, term.HeartbeatKey(int32(s.o.NodeID)), s.isPeers) {
+		o.watch = o.watch.With(claim, seen, term.HeartbeatKey(int32(s.o.NodeID)), s.isPeers)
+		switch o.watch.Judge() {
 		case ownership.Alive:
 			o.found.Store(&FencedError{URL: s.o.Store.URL(""), Newest: seen.Last.Newest, Claim: claim, Clone: true})
 		case ownership.Silent:

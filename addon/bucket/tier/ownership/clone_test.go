@@ -28,7 +28,8 @@ func TestCloneWatch(t *testing.T) {
 			at := time.Duration(i) * 10 * time.Second
 			heartbeats := map[string]term.Heartbeat{test.key: {Token: uuid.UUID{byte(min(i, test.beats))}}}
 			seen := Observation{Last: Sample{Newest: claim.Term, Heartbeats: heartbeats, Began: at, Ended: at}}
-			got = watch.Judge(claim, seen, "own", func(key string, _ term.Heartbeat) bool { return key == "peer" })
+			watch = watch.With(claim, seen, "own", func(key string, _ term.Heartbeat) bool { return key == "peer" })
+			got = watch.Judge()
 		}
 		if got != test.want {
 			t.Errorf("%s: %d; want %d", name, got, test.want)
