@@ -160,7 +160,10 @@ func (p *pass) auditSchemas(ctx context.Context) (found []status.Finding) {
 	if p.definition.Source.Registry == nil {
 		return p.auditTakenSchemaIDs(ctx)
 	}
-	theirs, err := p.sourceSchemas(ctx)
+	if err := p.requireRegistry(); err != nil {
+		return []status.Finding{uncompared("schemas", err)}
+	}
+	theirs, err := p.o.sourceSchemas(ctx, p.definition.Source)
 	if err != nil {
 		return []status.Finding{uncompared("schemas", err)}
 	}

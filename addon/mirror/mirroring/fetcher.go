@@ -34,7 +34,7 @@ type fetcher struct {
 	reroute    wake.Signal // tells the copier's goroutine that a partition has lost its route
 	connection connectionID
 	source     *kgo.Client
-	schemas    *schemaCopier // nil unless the mirror copies schemas
+	schemas    *schemaWaits // nil unless the mirror copies schemas
 
 	session fetchplan.Session
 	size    fetchplan.Size

@@ -54,7 +54,7 @@ type router struct {
 	definition definition.Definition
 	changed    wake.Signal // wakes the copier's goroutine
 	queue      *service.Queue[*fetcher]
-	schemas    *schemaCopier  // nil unless the mirror copies schemas
+	schemas    *schemaWaits   // nil unless the mirror copies schemas
 	running    sync.WaitGroup // the workers of both
 	contacts   bool           // the definition is valid, and its goal contacts the source
 
@@ -82,7 +82,7 @@ func newRouter(ctx context.Context, c *copier, d definition.Definition, changed 
 		Clock:   c.o.Clock, Go: r.running.Go, Log: c.o.Log,
 	})
 	if d.Source.Registry != nil {
-		r.schemas = newSchemaCopier(ctx, c.o, d, r.running.Go)
+		r.schemas = newSchemaWaits(ctx, c.o, d, r.running.Go)
 	}
 	return r
 }
