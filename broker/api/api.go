@@ -130,8 +130,7 @@ func New(node pipeline.Node, deps Deps) *Handlers {
 		h.Deleted = new(autocreate.DeletedTopics)
 	}
 	if h.Telemetry == nil {
-		image := func() *metadata.Image { return h.Controller.Image() }
-		h.Telemetry = telemetry.New(telemetry.Options{Image: image, Clock: h.Clock, Random: rand.Reader})
+		h.Telemetry = telemetry.New(telemetry.Options{Image: h.currentImage, Clock: h.Clock, Random: rand.Reader})
 	}
 	h.initTransactions()
 	h.route()
@@ -140,14 +139,7 @@ func New(node pipeline.Node, deps Deps) *Handlers {
 
 // route gives the pipeline its table.
 func (h *Handlers) route() {
-	h.producing = &produce.Handler{
-		Node: &h.Node, TopicConfig: h.TopicConfig, Replicas: h.Replicas, Waiting: h.Waiting, ProducerChecks: h.ProducerChecks,
-		OffsetChecks: h.OffsetChecks, Transactions: h.txns, Queues: &h.queues, Contact: h.Contact, Shares: h.Shares, SchemaValidator: h.SchemaValidator,
-	}
-	h.fetching = &fetch.Handler{
-		Node: &h.Node, Stopping: h.Stopping, Replicas: h.Replicas, Waiting: h.Waiting, Sessions: h.Sessions,
-		OffsetChecks: h.OffsetChecks, Contact: h.Contact, Cleared: h.Cleared,
-	}
+	h.producing, h.fetching = h.newProduceHandler(), h.newFetchHandler()
 	h.callee = &nodecall.Handler{
 		Pipeline: h.Pipeline, Calls: h.Calls, Pulse: h.Pulse, Produce: h.producing, Shares: h.Shares,
 		ShareOffsets: h.ShareOffsets, AppendedAt: h.AppendedAt,
@@ -160,7 +152,7 @@ func (h *Handlers) route() {
 // initTransactions connects the handlers to package txnflow. It passes closures because callers
 // may assign the exported fields of h between New and the first request.
 func (h *Handlers) initTransactions() {
-	image := func() *metadata.Image { return h.Controller.Image() }
+	image := h.currentImage
 	if h.ProducerIDs == nil {
 		h.ProducerIDs = &txnflow.ProducerIDs{
 			NodeID: h.NodeID, Image: image, Channel: backend.ChannelFunc(h.ToController), Log: h.Log,

@@ -39,3 +39,6 @@ func (h *Handlers) Direct(t testing.TB) func(kmsg.Request) (fromFiles int64) {
 		return fromFiles
 	}
 }
+
+// RecordHandlers returns the handlers of Produce and Fetch.
+func (h *Handlers) RecordHandlers() []any { return []any{h.producing, h.fetching} }

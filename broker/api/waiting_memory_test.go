@@ -16,6 +16,7 @@ func waitingBytes(partitions int64) int64 { return 1024 + 400*partitions }
 
 func (w *partitionsWorld) limit(share memory.Share, bytes int64) *memory.Pool {
 	w.handlers.Memory = memory.NewAccountant(0)
+	w.handlers.Reroute()
 	pool := w.handlers.Memory.Pool(share)
 	pool.SetLimit(bytes)
 	return pool

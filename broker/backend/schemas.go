@@ -20,6 +20,19 @@ type SchemaChecker interface {
 	CheckLatest(ctx context.Context, topic string, rules *config.SchemaValidation, batch record.Batch) error
 }
 
+// NoSchemas is the SchemaChecker of a node without a registry. A topic that validates then takes no records.
+type NoSchemas struct{}
+
+// CheckCached implements SchemaChecker.
+func (NoSchemas) CheckCached(string, *config.SchemaValidation, record.Batch) (bool, error) {
+	return true, ErrSchemasUnavailable
+}
+
+// CheckLatest implements SchemaChecker.
+func (NoSchemas) CheckLatest(context.Context, string, *config.SchemaValidation, record.Batch) error {
+	return ErrSchemasUnavailable
+}
+
 // SchemaValidator is a SchemaChecker as Produce uses it.
 type SchemaValidator struct{ checker SchemaChecker }
 

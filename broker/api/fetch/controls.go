@@ -35,7 +35,7 @@ func isOutOfRange(err error) bool {
 // noteFetched records the partitions in which a consumer has a valid position. It follows read.
 func (f *fetchCall) noteFetched() {
 	c := f.context
-	if f.handler.Fetching == nil || f.follower != partition.NoBroker || c.Request == nil {
+	if !c.NotesFetches() || f.follower != partition.NoBroker {
 		return
 	}
 	// A partition whose read has failed, as for an offset out of range, has no Handle.
@@ -61,5 +61,5 @@ func (f *fetchCall) noteFetched() {
 	if len(f.parts.all) == f.session.Len() {
 		session = read
 	}
-	f.handler.Fetching.Note(c.Request.Conn.Context(), c.ClientID, session, read)
+	c.NoteFetched(session, read)
 }

@@ -3,29 +3,42 @@ package fetch
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"go.uber.org/zap"
 
 	"sluice/broker/api/pipeline"
 	"sluice/broker/backend"
+	"sluice/broker/config"
 	"sluice/broker/cutoff"
 	"sluice/broker/delayed"
 	"sluice/broker/fetchsession"
+	"sluice/broker/metrics"
 	"sluice/broker/testhook/cleared"
+	"sluice/internal/memory"
 	"sluice/protocol/ext/losswire"
 	"sluice/protocol/record"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
 )
 
-// Handler serves Fetch on a broker. Only Cleared and Contact may be nil.
+// Handler serves Fetch on a broker. All its fields are required.
 type Handler struct {
-	*pipeline.Node
-	Stopping     func() bool // no fetch waits once it is true
-	Replicas     backend.Replicas
-	Waiting      *delayed.Purgatory
-	Sessions     *fetchsession.Cache
-	OffsetChecks backend.OffsetChecks // hold consumers back while a new leader looks for a loss
-	Contact      *cutoff.Watch
-	Cleared      *cleared.Set // of the test controls
+	NodeID metadata.BrokerID
+	Log    *zap.Logger
+	NowMs  func() int64
+	Config func() *config.Broker
+	Image  func() *metadata.Image
+	// These are the methods of pipeline.Node.
+	TopicLabel func(name string, id [16]byte) string
+	Traffic    func(topic string) *metrics.Topic
+
+	Stopping      func() bool // no fetch waits once it is true
+	Replicas      backend.Replicas
+	Waiting       *delayed.Purgatory
+	WaitingMemory *memory.Pool // of the requests in Waiting
+	Sessions      *fetchsession.Cache
+	OffsetChecks  backend.OffsetChecks // hold consumers back while a new leader looks for a loss
+	Contact       *cutoff.Watch
+	Cleared       *cleared.Set // of the test controls
 }
 
 // Serve responds with records, now or after a wait for them.

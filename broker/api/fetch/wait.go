@@ -7,7 +7,6 @@ import (
 	"sluice/broker/backend"
 	"sluice/broker/delayed"
 	"sluice/broker/fetchsession"
-	"sluice/internal/memory"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
 )
@@ -187,7 +186,7 @@ func (f *fetchCall) reserveWait() bool {
 	if !f.context.HasConnection() { // it has no connection to pause
 		return true
 	}
-	pool := f.context.OwnPart(f.handler.Memory.Pool(memory.WaitingFetches))
+	pool := f.context.OwnPart(f.handler.WaitingMemory)
 	bytes := pipeline.WaitingBytes(len(f.parts.all))
 	if reserved := pool.TryReserve(bytes); !reserved {
 		f.context.Request.Conn.Mute(min(pipeline.Milliseconds(f.request.MaxWaitMillis), maxFetchPause))

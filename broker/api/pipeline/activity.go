@@ -1,9 +1,12 @@
 package pipeline
 
 import (
+	"iter"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/protocol/record"
+	"sluice/protocol/topicpartition"
 )
 
 // watchProduce reports to an open live view which client sends to which partition. It omits the
@@ -63,4 +66,13 @@ func changesAssignment(response kmsg.Response) bool {
 		return r.ActiveTasks != nil || r.MemberEpoch < 0
 	}
 	return false
+}
+
+// NotesFetches reports whether the test controls record the partitions that this request fetches.
+func (c *Context) NotesFetches() bool { return c.pipeline.Fetching != nil && c.Request != nil }
+
+// NoteFetched records the partitions of a consumer's session, and those of them that have just been
+// read. It needs NotesFetches.
+func (c *Context) NoteFetched(session, read iter.Seq[topicpartition.Name]) {
+	c.pipeline.Fetching.Note(c.Request.Conn.Context(), c.ClientID, session, read)
 }

@@ -5,6 +5,7 @@ package produce
 // broker's own, and twice the limit if a redrive writes it to a topic of its queue.
 
 import (
+	"context"
 	"math"
 	"strings"
 
@@ -15,6 +16,13 @@ import (
 	"sluice/protocol/record"
 	"sluice/protocol/topicpartition"
 )
+
+// QueueTopics knows the topics of each queue.
+type QueueTopics interface {
+	IsQueue(group string) bool
+	// IsPartOf reports whether a queue reads a partition, or writes its dead letters to the topic. It may block.
+	IsPartOf(ctx context.Context, queue, topic string, id topicpartition.Key) (bool, error)
+}
 
 // redriveSlackBytes covers the header that redrive adds to a record, less the queue's name.
 const redriveSlackBytes = 64
@@ -51,15 +59,15 @@ func (p *produceCall) validateOversize(w *produceWrite, records []byte, rules re
 // waits on the connection's goroutine, which keeps the producer's batches in order.
 func (p *produceCall) redrivenQueue(w *produceWrite, records []byte) (string, error) {
 	// Only a transactional batch has had its transactional ID authorized.
-	if p.request.TransactionID == nil || !inTransaction(records) || p.handler.Shares == nil {
+	if p.request.TransactionID == nil || !inTransaction(records) {
 		return "", nil
 	}
 	queue, isRedrive := strings.CutSuffix(*p.request.TransactionID, queuewire.RedriveSuffix)
-	if !isRedrive || p.handler.Shares.QueueSettings(queue) == nil {
+	if !isRedrive || !p.handler.QueueTopics.IsQueue(queue) {
 		return "", nil
 	}
 	p.beforeBlocking()
-	own, err := p.handler.Shares.IsPartOf(p.context, queue, w.topic, topicpartition.Key{TopicID: w.replica.TopicID(), Index: w.answer.Partition})
+	own, err := p.handler.QueueTopics.IsPartOf(p.context, queue, w.topic, topicpartition.Key{TopicID: w.replica.TopicID(), Index: w.answer.Partition})
 	if err != nil { // every client retries this code
 		return "", pipeline.Worded(kerr.NotEnoughReplicas, "Unable to find the topics of the queue: "+err.Error())
 	}

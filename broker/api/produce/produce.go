@@ -12,21 +12,27 @@ import (
 	"sluice/broker/cutoff"
 	"sluice/broker/delayed"
 	"sluice/broker/metrics"
-	"sluice/broker/share"
 	"sluice/broker/txnflow"
 	"sluice/internal/auth/acl"
+	"sluice/internal/memory"
 	"sluice/protocol/record"
+	"sluice/replication/metadata"
 	"sluice/replication/partition"
 	"sluice/storage/backlog"
 )
 
-// Handler serves Produce. Only Contact, Shares and SchemaValidator may be nil.
+// Handler serves Produce. All its exported fields are required.
 type Handler struct {
-	*pipeline.Node
+	Image       func() *metadata.Image
 	TopicConfig func(topic string) *config.Topic
-	Replicas    backend.Replicas
-	Waiting     *delayed.Purgatory
-	Contact     *cutoff.Watch
+	// These are the methods of pipeline.Node.
+	TopicLabel func(name string, id [16]byte) string
+	Traffic    func(topic string) *metrics.Topic
+
+	Replicas      backend.Replicas
+	Waiting       *delayed.Purgatory
+	WaitingMemory *memory.Pool // of the requests in Waiting
+	Contact       *cutoff.Watch
 
 	// These hold writes back while a new leader looks for a loss.
 	ProducerChecks backend.ProducerChecks
@@ -35,8 +41,8 @@ type Handler struct {
 	Transactions *txnflow.Router
 	Queues       *txnflow.ProducerQueues // keep a producer's writes in order with its EndTxn
 
-	Shares          *share.Leader            // knows the topics of a queue, for a redrive
-	SchemaValidator *backend.SchemaValidator // without it, a topic that validates takes no records
+	QueueTopics     QueueTopics
+	SchemaValidator *backend.SchemaValidator
 
 	refused refusedBatches
 }
@@ -108,7 +114,7 @@ type produceWrite struct {
 // topic validates, and then appends, gathers or holds, the batches of the request's topic i.
 func (p *produceCall) topic(i int) {
 	asked, answered := &p.request.Topics[i], &p.response.Topics[i]
-	image, unknown := p.handler.Controller.Image(), kerr.UnknownTopicOrPartition
+	image, unknown := p.handler.Image(), kerr.UnknownTopicOrPartition
 	registered, ok := image.Topic(asked.Topic)
 	if p.context.Version >= 13 {
 		unknown = kerr.UnknownTopicID

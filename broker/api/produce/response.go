@@ -99,7 +99,7 @@ func (p *produceCall) appendLeaderEndpoint(brokers []kmsg.ProduceResponseBroker,
 			return brokers
 		}
 	}
-	endpoint, rack, ok := p.context.LeaderAddress(p.handler.Controller.Image(), id)
+	endpoint, rack, ok := p.context.LeaderAddress(p.handler.Image(), id)
 	if !ok {
 		return brokers
 	}

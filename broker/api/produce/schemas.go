@@ -18,10 +18,7 @@ func (h *Handler) CheckSchemas(c *pipeline.Context, topic string, rules *config.
 	if rules == nil || c.IsOwn() {
 		return nil
 	}
-	err := backend.ErrSchemasUnavailable
-	if v := h.SchemaValidator; v != nil {
-		err = v.Check(c, topic, rules, batch, beforeWait)
-	}
+	err := h.SchemaValidator.Check(c, topic, rules, batch, beforeWait)
 	if errors.Is(err, backend.ErrSchemasUnavailable) { // every client retries this code, without refreshing metadata
 		return pipeline.Worded(kerr.NotEnoughReplicas, "Unable to validate the records: "+err.Error())
 	}

@@ -13,6 +13,7 @@ import (
 	"sluice/protocol/ext/owntopic"
 	"sluice/protocol/messageset"
 	"sluice/protocol/record"
+	"sluice/replication/metadata"
 	"sluice/replication/partition"
 )
 
@@ -130,7 +131,7 @@ func (p *produceCall) checkOwnTopic(name string) error {
 	case c.CarriesOwnRecords(), topic.TakesWritesFrom(c.ClientID):
 		return nil
 	}
-	if err := owntopic.Check(name, p.handler.TopicOverrides(name), "take a client's records"); err != nil {
+	if err := owntopic.Check(name, p.handler.Image().Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: name}), "take a client's records"); err != nil {
 		return pipeline.Worded(kerr.InvalidTopicException, err.Error())
 	}
 	return nil

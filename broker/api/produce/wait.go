@@ -10,7 +10,6 @@ import (
 	"sluice/broker/backend"
 	"sluice/broker/delayed"
 	"sluice/broker/metrics"
-	"sluice/internal/memory"
 	"sluice/replication/commitkey"
 	"sluice/replication/partition"
 )
@@ -69,7 +68,7 @@ func (p *produceCall) completeOrWait() {
 // batches, which no longer count against the memory budget.
 func (p *produceCall) wait() {
 	p.request.Topics, p.held = nil, nil
-	pool := p.handler.Memory.Pool(memory.WaitingProduces)
+	pool := p.handler.WaitingMemory
 	pool.Charge(pipeline.WaitingBytes(len(p.waiting)))
 	p.complete = func() {
 		pool.Release(pipeline.WaitingBytes(len(p.waiting)))
