@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/protocol/ext/keep"
 	"sluice/protocol/ext/mirror"
 	"sluice/protocol/ext/report"
 	"sluice/protocol/schemawire"
@@ -94,7 +95,8 @@ func Outlives(configs map[string]string, age time.Duration) bool {
 
 func isBeyond(retentionMs string, configs map[string]string, age time.Duration) bool {
 	limit, err := strconv.ParseInt(retentionMs, 10, 64)
-	return err == nil && limit >= 0 && age.Milliseconds() > limit && (AreUnknown(configs) || strings.Contains(configs["cleanup.policy"], "delete"))
+	deletes := err == nil && (AreUnknown(configs) || strings.Contains(configs["cleanup.policy"], "delete"))
+	return keep.Of(keep.Topic{Deletes: deletes, BrokersMs: limit}).Removes(keep.Record{AgeMs: age.Milliseconds()})
 }
 
 func expiresOnArrival(configs map[string]string, age time.Duration) bool {

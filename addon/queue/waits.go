@@ -80,7 +80,8 @@ func (c *Client) checkWaits(ctx context.Context, name string, waits map[string]s
 				"topic %s would delete the jobs first, after %s; give that topic a longer %s, or %s=true",
 				topic, timespan.Format(time.Duration(rule.JobsMs())*time.Millisecond), retentionKey, queuewire.KeepUnfinished)))
 		}
-		if err := ignore(err, kerr.TopicAuthorizationFailed); err != nil { // a queue needs no right to its topic's configs
+		// A queue needs no right to the configs of its topic or the brokers.
+		if err := ignore(ignore(err, kerr.TopicAuthorizationFailed), kerr.ClusterAuthorizationFailed); err != nil {
 			return err
 		}
 	}

@@ -237,7 +237,7 @@ func (n *Node) openShares(node coordhost.Node) {
 	n.shareStates = coordhost.NewShareStates(node)
 	state := &persister.Client{Image: node.Image, Brokers: n.newBrokers("share-state"), CreateTopic: n.topicCreator().CreateInternal, Clock: n.clock}
 	n.shares = share.NewLeader(share.Options{
-		NodeID: n.nodeID(), Config: n.settings.Broker, Image: node.Image, Replicas: replicaTable{n.replicas},
+		NodeID: n.nodeID(), Config: n.settings.Broker, Image: node.Image, Retention: n.settings.Retention, Replicas: replicaTable{n.replicas},
 		Waiting: n.waiting, State: state, Brokers: n.newBrokers("dead-letters"), Controller: n.channel,
 		Clock: node.Clock, LogTime: n.options.Test.LogTime, Cleared: n.options.Test.Cleared, Log: n.log,
 	})

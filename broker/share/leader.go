@@ -34,6 +34,7 @@ import (
 	"sluice/internal/clock"
 	"sluice/internal/memory"
 	"sluice/internal/wake"
+	"sluice/protocol/ext/keep"
 	"sluice/protocol/topicpartition"
 	"sluice/replication/metadata"
 )
@@ -43,6 +44,7 @@ type Options struct {
 	NodeID     metadata.BrokerID
 	Config     func() *config.Broker
 	Image      func() *metadata.Image
+	Retention  func(topic string) keep.Rule // cached, because every sample of the metrics asks for every queue
 	Replicas   backend.Replicas
 	Waiting    *delayed.Purgatory
 	State      *persister.Client

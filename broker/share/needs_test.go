@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"sluice/broker/config"
+	"sluice/protocol/ext/mirror"
 	"sluice/protocol/ext/queuewire"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/topicpartition"
@@ -49,6 +50,31 @@ func TestNeededFrom_TrustsASweepOnlyWhileItsPartitionIsTheSame(t *testing.T) {
 		replay(c.change)
 		if got := l.NeededFrom("events", key); got != c.want {
 			t.Errorf("%s: the records from %d are needed, want %d", name, got, c.want)
+		}
+	}
+}
+
+func TestQueued_AQueueThatIsNotStartedHoldsOnlyItsOwnTopicOrACopy(t *testing.T) {
+	settings, _, err := config.Load(config.Sources{Profile: config.DevProfile()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]bool{queuewire.Owner: true, mirror.MarkKey: true, "segment.ms": false} {
+		machine := metadata.NewMachine(metadata.Settings{})
+		for _, r := range []logrecord.ClusterRecord{
+			&logrecord.TopicRecord{Name: "q", TopicID: uuid.UUID{0: 7}},
+			&logrecord.ConfigRecord{ResourceType: int8(metadata.TopicResource), ResourceName: "q", Name: name, Value: new("q")},
+			&logrecord.ConfigRecord{ResourceType: int8(metadata.GroupResource), ResourceName: "q", Name: queuewire.Enable, Value: new("true")},
+		} {
+			if err := machine.Replay(machine.NextOffset(), r); err != nil {
+				t.Fatal(err)
+			}
+		}
+		machine.Publish(1)
+		l := &Leader{Options: Options{Image: machine.Image, Config: func() *config.Broker { return settings }}}
+		l.SetNeeds(&Needs{})
+		if got := l.Queued("q"); got != want {
+			t.Errorf("a topic with %s is held: %v", name, got)
 		}
 	}
 }

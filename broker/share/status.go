@@ -152,9 +152,8 @@ func (p *sharePartition) statusLocked(peek int) queuewire.Status {
 
 // checkRetention warns before the topic's retention time removes unfinished records.
 func (p *sharePartition) checkRetention(status *queuewire.Status) {
-	image := p.leader.Image()
-	rule := p.leader.Config().Retention(image, p.topic)
-	wait := rule.CutsShort(image.Configs(metadata.ConfigResource{Type: metadata.GroupResource, Name: p.key.Group}))
+	rule := p.leader.Retention(p.topic)
+	wait := rule.CutsShort(p.leader.Image().Configs(metadata.ConfigResource{Type: metadata.GroupResource, Name: p.key.Group}))
 	switch retentionMs := rule.JobsMs(); {
 	case wait != "":
 		status.Report(queuewire.Retention, "the topic's retention.ms (%d) removes records before the queue's %s ends", retentionMs, wait)

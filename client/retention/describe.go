@@ -3,6 +3,7 @@ package retention
 // The configs from which a topic's rule follows.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -19,78 +20,86 @@ import (
 
 // JobsRule returns the rule for the unfinished jobs of a topic, after some changes of its configs and the
 // brokers'. A missing topic has the brokers' defaults. ownQueue is as in keep.Topic.
-func JobsRule(ctx context.Context, kafka *kgo.Client, name string, ownQueue bool, edits ...Change) (keep.Rule, error) {
-	described, err := describe(ctx, kafka, []string{name})
-	if err != nil {
-		return keep.Rule{}, err
+func JobsRule(ctx context.Context, kafka *kgo.Client, name string, ownQueue bool, changes ...Change) (keep.Rule, error) {
+	rule := func(l layers) keep.Rule { return l.after(changes).limits(ownQueue).Rule }
+	described, err := describe(ctx, kafka, []string{name}, changes)
+	if l, exists := described[name]; exists || err != nil {
+		return rule(l), err
 	}
-	t, exists := described[name]
-	if !exists {
-		// Asking for the defaults takes three requests, so first see whether even the worst would matter.
-		if worst := newTopic("0", ownQueue).limitsAfter(edits); worst.JobsMs() != 0 {
-			return worst.Rule, nil
-		}
-		defaults := client.NewTopicConfigs(ctx, kafka, name, -1)
-		if client.AreUnknown(defaults) { // the creation reports why
-			return keep.Rule{RetentionMs: -1}, nil
-		}
-		t = newTopic(defaults["retention.ms"], ownQueue)
+	// Asking for the defaults takes three requests, so first see whether even the shortest time would matter.
+	if worst := rule(inheriting("delete", "0")); worst.JobsMs() != 0 {
+		return worst, nil
 	}
-	inherited, err := brokerDefaults(ctx, kadm.NewClient(kafka), edits)
-	t.configs, t.ownQueue = slices.Concat(t.configs, inherited), ownQueue
-	return t.limitsAfter(edits).Rule, err
+	defaults := client.NewTopicConfigs(ctx, kafka, name, -1) // none if the creation will fail
+	return rule(inheriting(defaults["cleanup.policy"], defaults["retention.ms"])), nil
 }
 
-// newTopic returns a topic that deletes after the brokers' time, which is "" if it is built in.
-func newTopic(brokersMs string, ownQueue bool) topic {
-	inherited := kadm.Config{Key: "log.retention.ms", Value: &brokersMs, Source: kmsg.ConfigSourceStaticBrokerConfig}
-	if brokersMs == "" {
-		inherited.Value, inherited.Source = new(client.BuiltInRetentionMs), kmsg.ConfigSourceDefaultConfig
+// inheriting returns the layers of the brokers' cleanup policy and retention time, which is "" if it is built in.
+func inheriting(cleanup, ms string) layers {
+	source := kmsg.ConfigSourceStaticBrokerConfig
+	if ms == "" {
+		ms, source = client.BuiltInRetentionMs, kmsg.ConfigSourceDefaultConfig
 	}
-	return topic{configs: []kadm.Config{{Key: "cleanup.policy", Value: new("delete")}, inherited}, builtIn: brokersMs == "", ownQueue: ownQueue}
+	return layers{{Key: "log.cleanup.policy", Value: &cleanup, Source: kmsg.ConfigSourceDefaultConfig}, {Key: "log.retention.ms", Value: &ms, Source: source}}
 }
 
-// describe leaves out the topics that are missing, and those for which it returns an error.
-func describe(ctx context.Context, kafka *kgo.Client, names []string) (topics map[string]topic, failure error) {
-	described, err := kadm.NewClient(kafka).DescribeTopicConfigs(ctx, names...)
-	if err != nil {
-		return nil, err
-	}
-	topics, request := map[string]topic{}, kmsg.NewPtrDescribeConfigsRequest()
+// describe leaves out the topics that are missing, and those for which it returns an error. The layers
+// include those that the changes may uncover.
+func describe(ctx context.Context, kafka *kgo.Client, names []string, changes []Change) (topics map[string]layers, failure error) {
+	admin, request := kadm.NewClient(kafka), kmsg.NewPtrDescribeConfigsRequest()
+	described, err := admin.DescribeTopicConfigs(ctx, names...)
+	configs := map[string][]kadm.Config{}
 	for _, t := range described {
-		switch {
-		case errors.Is(t.Err, kerr.UnknownTopicOrPartition), errors.Is(t.Err, kerr.InvalidTopicException): // the change itself reports that
-		case t.Err != nil:
-			failure = t.Err
-		default:
-			topics[t.Name] = topic{configs: t.Configs}
+		if t.Err == nil {
+			configs[t.Name] = t.Configs
 			request.Resources = append(request.Resources, kmsg.DescribeConfigsRequestResource{
 				ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: t.Name, ConfigNames: report.OfBuiltInRetention.Names(),
 			})
+		} else if !errors.Is(t.Err, kerr.UnknownTopicOrPartition) && !errors.Is(t.Err, kerr.InvalidTopicException) { // the change itself reports those
+			failure = t.Err
 		}
 	}
-	if len(topics) == 0 {
-		return nil, failure
+	if err != nil || len(configs) == 0 {
+		return nil, cmp.Or(err, failure)
 	}
 	reports, err := request.RequestWith(ctx, kafka)
-	if err != nil {
+	uncovered, brokersErr := brokerTimes(ctx, admin, changes)
+	if err := cmp.Or(err, brokersErr); err != nil {
 		return nil, err
 	}
+	topics = map[string]layers{}
 	for _, r := range reports.Resources {
-		for _, c := range r.Configs {
-			builtIn := report.OfBuiltInRetention.In(map[string]string{c.Name: client.Text(c.Value)})
-			topics[r.ResourceName] = topic{configs: topics[r.ResourceName].configs, builtIn: builtIn}
-		}
+		builtIn := slices.ContainsFunc(r.Configs, func(c kmsg.DescribeConfigsResponseResourceConfig) bool {
+			return report.OfBuiltInRetention.In(map[string]string{c.Name: client.Text(c.Value)})
+		})
+		topics[r.ResourceName] = append(layersOf(configs[r.ResourceName], builtIn), uncovered...)
 	}
 	return topics, failure
 }
 
-// brokerDefaults returns a broker's retention times, if a change may uncover one.
-func brokerDefaults(ctx context.Context, admin *kadm.Client, all changes) ([]kadm.Config, error) {
+// layersOf takes a topic's configs, and its report.OfBuiltInRetention.
+func layersOf(configs []kadm.Config, builtIn bool) (l layers) {
+	for _, c := range configs {
+		effective := kadm.ConfigSynonym{Key: c.Key, Value: c.Value, Source: c.Source}
+		if c.Source != kmsg.ConfigSourceDynamicTopicConfig {
+			effective.Key = "log." + c.Key // as for each setting
+		}
+		// A time that the brokers set in another unit has no synonym, and shows the default as its source.
+		if c.Source == kmsg.ConfigSourceDefaultConfig && !builtIn {
+			effective.Source = kmsg.ConfigSourceStaticBrokerConfig
+		}
+		l = append(append(l, effective), c.Synonyms...)
+	}
+	return l
+}
+
+// brokerTimes returns a broker's retention times, if a change may uncover one. A topic's synonyms leave out
+// those in another unit.
+func brokerTimes(ctx context.Context, admin *kadm.Client, changes []Change) (times layers, _ error) {
 	uncovers := func(a kadm.AlterConfig) bool {
 		return a.Op == kadm.DeleteConfig && slices.Contains(timeLimit.names, a.Name)
 	}
-	if !slices.ContainsFunc(all, func(c Change) bool { return slices.ContainsFunc(c.Configs, uncovers) }) {
+	if !slices.ContainsFunc(changes, func(c Change) bool { return slices.ContainsFunc(c.Configs, uncovers) }) {
 		return nil, nil
 	}
 	brokers, err := admin.ListBrokers(ctx)
@@ -101,5 +110,10 @@ func brokerDefaults(ctx context.Context, admin *kadm.Client, all changes) ([]kad
 	if err != nil || len(described) == 0 {
 		return nil, err
 	}
-	return slices.DeleteFunc(described[0].Configs, func(c kadm.Config) bool { return !slices.Contains(timeLimit.names, c.Key) }), described[0].Err
+	for _, c := range described[0].Configs {
+		if slices.Contains(timeLimit.names, c.Key) {
+			times = append(times, kadm.ConfigSynonym{Key: c.Key, Value: c.Value, Source: c.Source})
+		}
+	}
+	return times, described[0].Err
 }

@@ -42,9 +42,9 @@ type transition struct{ before, after limits }
 // Predict returns the losses of changes that are made together, ordered by topic. It makes no request for a
 // change of other configs. After an error, it still returns the losses that it has found.
 func Predict(ctx context.Context, kafka *kgo.Client, now time.Time, all ...Change) (losses []Loss, failure error) {
-	admin, byTopic := kadm.NewClient(kafka), map[string]changes{} // the brokers' are under ""
+	admin, byTopic := kadm.NewClient(kafka), map[string][]Change{} // the brokers' are under ""
 	for _, c := range all {
-		if (changes{c}).concernRetention() {
+		if c.edits(ruleConfigs) {
 			byTopic[c.Topic] = append(byTopic[c.Topic], c)
 		}
 	}
@@ -56,22 +56,22 @@ func Predict(ctx context.Context, kafka *kgo.Client, now time.Time, all ...Chang
 		}
 		topics = listed.Names()
 	}
-	described, failure := describe(ctx, kafka, topics)
+	if len(topics) == 0 {
+		return nil, nil
+	}
+	described, failure := describe(ctx, kafka, topics, all)
 	if len(described) == 0 {
 		return nil, failure
 	}
-	inherited, brokersErr := brokerDefaults(ctx, admin, all)
-	queues, queuesErr := findQueues(ctx, kafka, topics)
-	if err := cmp.Or(brokersErr, queuesErr); err != nil {
+	queues, err := findQueues(ctx, kafka, topics)
+	if err != nil {
 		return nil, err
 	}
 	// Topics that inherit their retention share their requests.
 	groups := map[transition][]string{}
-	for name, t := range described {
-		t.ownQueue = queues.configs[name] != nil
-		key := transition{before: t.limitsAfter(nil)}
-		t.configs = slices.Concat(t.configs, inherited)
-		key.after = t.limitsAfter(slices.Concat(byTopic[""], byTopic[name]))
+	for name, l := range described {
+		ownQueue := queues.configs[name] != nil
+		key := transition{l.limits(ownQueue), l.after(slices.Concat(byTopic[""], byTopic[name])).limits(ownQueue)}
 		groups[key] = append(groups[key], name)
 	}
 	for key, names := range groups {
@@ -81,7 +81,7 @@ func Predict(ctx context.Context, kafka *kgo.Client, now time.Time, all ...Chang
 	slices.SortFunc(losses, func(a, b Loss) int { return cmp.Compare(a.Topic, b.Topic) })
 	grace := sync.OnceValue(func() time.Duration { return gracePeriod(ctx, kafka) })
 	for i, l := range losses {
-		if waitsForGrace(described[l.Topic].configs) {
+		if waitsForGrace(described[l.Topic].own()) {
 			losses[i].Grace = grace()
 		}
 	}
@@ -186,10 +186,8 @@ func addedSurplus(ctx context.Context, admin *kadm.Client, t transition) (map[st
 	return sums, err
 }
 
-func waitsForGrace(configs []kadm.Config) bool {
-	on := func(key string) bool {
-		return slices.ContainsFunc(configs, func(c kadm.Config) bool { return c.Key == key && strings.EqualFold(c.MaybeValue(), "true") })
-	}
+func waitsForGrace(own map[string]string) bool {
+	on := func(key string) bool { return strings.EqualFold(own[key], "true") }
 	// Without uploads, retention also deletes records that have no copy.
 	return on("remote.storage.enable") && !on("remote.log.copy.disable") && !on("sluice.remote.delete.immediately")
 }

@@ -53,47 +53,35 @@ var sources = []kmsg.ConfigSource{
 	kmsg.ConfigSourceStaticBrokerConfig, kmsg.ConfigSourceDefaultConfig,
 }
 
-// changes are made together. Those of a topic must all be of the one that they are applied to.
-type changes []Change
-
-func (all changes) concernRetention() bool {
-	return all.edit(slices.Concat(timeLimit.names, sizeLimit.names, policy.names, []string{queuewire.KeepUnfinished, queuewire.KeepFinishedMs, mirror.FromWriteKey}))
+// edits reports whether the change concerns one of some configs.
+func (c Change) edits(names []string) bool {
+	return slices.ContainsFunc(c.Configs, func(a kadm.AlterConfig) bool { return slices.Contains(names, a.Name) })
 }
 
-func (all changes) edit(names []string) bool {
-	return slices.ContainsFunc(all, func(c Change) bool {
-		return slices.ContainsFunc(c.Configs, func(a kadm.AlterConfig) bool { return slices.Contains(names, a.Name) })
-	})
-}
+// ruleConfigs are those that decide a topic's limits.
+var ruleConfigs = slices.Concat(timeLimit.names, sizeLimit.names, policy.names, []string{queuewire.KeepUnfinished, queuewire.KeepFinishedMs, mirror.FromWriteKey})
 
-// applyTo returns some configs, each with its source, after the changes.
-func (all changes) applyTo(configs []kadm.ConfigSynonym) []kadm.ConfigSynonym {
-	var set []kadm.ConfigSynonym // apart, because the changes of two brokers do not replace each other
-	for _, c := range all {
+// layers has each value of a topic's configs, at the level that sets it. Only a retention time that nobody has
+// set has the default as its source.
+type layers []kadm.ConfigSynonym
+
+// after returns the layers after some changes of the topic's configs and the brokers'.
+func (l layers) after(changes []Change) layers {
+	kept, set := slices.Clone(l), layers(nil) // apart, because the changes of two brokers do not replace each other
+	for _, c := range changes {
 		for _, edit := range c.Configs {
-			configs = slices.DeleteFunc(configs, func(old kadm.ConfigSynonym) bool { return old.Key == edit.Name && old.Source == c.Source })
+			kept = slices.DeleteFunc(kept, func(old kadm.ConfigSynonym) bool { return old.Key == edit.Name && old.Source == c.Source })
 			if edit.Op == kadm.SetConfig {
 				set = append(set, kadm.ConfigSynonym{Key: edit.Name, Value: edit.Value, Source: c.Source})
 			}
 		}
 	}
-	return slices.DeleteFunc(append(configs, set...), func(c kadm.ConfigSynonym) bool { return c.Value == nil })
+	return append(kept, set...)
 }
 
-// resolve returns a setting's value after some changes, its factor and its source. The value is "" if it is unknown.
-func (s setting) resolve(configs []kadm.Config, edits changes) (value string, factor int64, source kmsg.ConfigSource) {
-	var candidates []kadm.ConfigSynonym
-	for _, config := range configs {
-		switch {
-		case config.Key != s.names[0]: // a broker's, which a topic's synonyms leave out if its unit differs
-			candidates = append(candidates, kadm.ConfigSynonym{Key: config.Key, Value: config.Value, Source: config.Source})
-		case !edits.edit(s.names):
-			return config.MaybeValue(), 1, config.Source
-		default:
-			candidates = append(candidates, config.Synonyms...)
-		}
-	}
-	candidates = slices.DeleteFunc(edits.applyTo(candidates), func(x kadm.ConfigSynonym) bool { return !slices.Contains(s.names, x.Key) })
+// resolve returns a setting's value, its factor and its source. The value is "" if it is unknown.
+func (l layers) resolve(s setting) (value string, factor int64, source kmsg.ConfigSource) {
+	candidates := slices.DeleteFunc(slices.Clone(l), func(c kadm.ConfigSynonym) bool { return c.Value == nil || !slices.Contains(s.names, c.Key) })
 	if len(candidates) == 0 {
 		return "", 1, kmsg.ConfigSourceUnknown
 	}
@@ -104,6 +92,17 @@ func (s setting) resolve(configs []kadm.Config, edits changes) (value string, fa
 	return *first.Value, s.factors[slices.Index(s.names, first.Key)], first.Source
 }
 
+// own returns the configs that are set on the topic.
+func (l layers) own() map[string]string {
+	own := map[string]string{}
+	for _, c := range l {
+		if c.Source == kmsg.ConfigSourceDynamicTopicConfig && c.Value != nil {
+			own[c.Key] = *c.Value
+		}
+	}
+	return own
+}
+
 // limits is what makes a topic delete records.
 type limits struct {
 	keep.Rule
@@ -111,36 +110,19 @@ type limits struct {
 	compacts bool
 }
 
-// topic is what decides a topic's limits.
-type topic struct {
-	configs  []kadm.Config // the topic's, and then any of a broker's
-	builtIn  bool          // as report.OfBuiltInRetention
-	ownQueue bool          // as in keep.Topic
-}
-
-// limitsAfter returns the limits of a topic after some changes, or none.
-func (t topic) limitsAfter(edits changes) limits {
-	var own []kadm.ConfigSynonym
-	for _, config := range t.configs {
-		own = append(own, kadm.ConfigSynonym{Key: config.Key, Value: config.Value, Source: config.Source})
+// limits takes keep.Topic.OwnQueue.
+func (l layers) limits(ownQueue bool) limits {
+	cleanup, _, _ := l.resolve(policy)
+	ms, factor, source := l.resolve(timeLimit)
+	t := keep.Topic{
+		Configs: l.own(), Deletes: strings.Contains(cleanup, "delete"), OwnQueue: ownQueue,
+		BrokersMs: limit(ms, factor), BuiltIn: source == kmsg.ConfigSourceDefaultConfig,
 	}
-	cleanup, _, _ := policy.resolve(t.configs, edits)
-	ms, factor, source := timeLimit.resolve(t.configs, edits)
-	facts := keep.Topic{
-		Configs: map[string]string{}, Deletes: strings.Contains(cleanup, "delete"), OwnQueue: t.ownQueue, BrokersMs: limit(ms, factor),
-		// Without an edit, the source is the default also if the brokers set their time in another unit.
-		BuiltIn: source == kmsg.ConfigSourceDefaultConfig && (t.builtIn || edits.edit(timeLimit.names)),
+	found := limits{Rule: keep.Of(t), bytes: -1, compacts: strings.Contains(cleanup, "compact")}
+	if bytes, factor, _ := l.resolve(sizeLimit); t.Deletes {
+		found.bytes = limit(bytes, factor)
 	}
-	for _, config := range edits.applyTo(own) {
-		if config.Source == kmsg.ConfigSourceDynamicTopicConfig {
-			facts.Configs[config.Key] = *config.Value
-		}
-	}
-	l := limits{Rule: keep.Of(facts), bytes: -1, compacts: strings.Contains(cleanup, "compact")}
-	if bytes, factor, _ := sizeLimit.resolve(t.configs, edits); facts.Deletes {
-		l.bytes = limit(bytes, factor)
-	}
-	return l
+	return found
 }
 
 func limit(value string, factor int64) int64 {

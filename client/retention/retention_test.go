@@ -10,20 +10,20 @@ import (
 
 func TestLimitsAfter(t *testing.T) {
 	const ofTopic, cluster, builtIn = kmsg.ConfigSourceDynamicTopicConfig, kmsg.ConfigSourceDynamicDefaultBrokerConfig, kmsg.ConfigSourceDefaultConfig
-	configs := func(own ...kadm.ConfigSynonym) []kadm.Config {
-		return []kadm.Config{
-			{Key: "retention.ms", Value: append(own, kadm.ConfigSynonym{Value: new("7200000")})[0].Value, Synonyms: own},
-			{Key: "retention.bytes", Value: new("-1")},
-			{Key: "cleanup.policy", Value: new("delete")},
-			{Key: "log.retention.hours", Value: new("2"), Source: builtIn},
-		}
+	configs := func(own ...kadm.ConfigSynonym) layers {
+		time := append(own, kadm.ConfigSynonym{Value: new("7200000"), Source: builtIn})[0]
+		return append(layersOf([]kadm.Config{
+			{Key: "retention.ms", Value: time.Value, Source: time.Source, Synonyms: own},
+			{Key: "retention.bytes", Value: new("-1"), Source: builtIn},
+			{Key: "cleanup.policy", Value: new("delete"), Source: builtIn},
+		}, false), kadm.ConfigSynonym{Key: "log.retention.hours", Value: new("2"), Source: builtIn})
 	}
 	forEver := kadm.ConfigSynonym{Key: "retention.ms", Value: new("-1"), Source: ofTopic}
 	set := func(source kmsg.ConfigSource, key, value string) Change {
 		return Change{Source: source, Configs: []kadm.AlterConfig{{Name: key, Value: &value}}}
 	}
 	for name, test := range map[string]struct {
-		configs []kadm.Config
+		configs layers
 		change  Change
 		want    string
 	}{
@@ -35,7 +35,7 @@ func TestLimitsAfter(t *testing.T) {
 		"an overridden default": {configs(forEver), set(cluster, "log.retention.ms", "30"), "{-1 -1}"},
 		"only compacted":        {configs(), set(ofTopic, "cleanup.policy", "compact"), "{-1 -1}"},
 	} {
-		after := topic{configs: test.configs}.limitsAfter(changes{test.change})
+		after := test.configs.after([]Change{test.change}).limits(false)
 		if got := fmt.Sprintf("{%d %d}", after.RetentionMs, after.bytes); got != test.want {
 			t.Errorf("%s: %s, want %s", name, got, test.want)
 		}
@@ -46,8 +46,8 @@ func TestLimitsAfter_TwoBrokersLoseWhatEitherDoes(t *testing.T) {
 	set := func(ms string) Change {
 		return Change{Source: kmsg.ConfigSourceDynamicBrokerConfig, Configs: []kadm.AlterConfig{{Name: "log.retention.ms", Value: &ms}}}
 	}
-	for _, both := range []changes{{set("30"), set("-1")}, {set("-1"), set("30")}} {
-		if got := newTopic("", false).limitsAfter(both).RetentionMs; got != 30 {
+	for _, both := range [][]Change{{set("30"), set("-1")}, {set("-1"), set("30")}} {
+		if got := inheriting("delete", "").after(both).limits(false).RetentionMs; got != 30 {
 			t.Errorf("the retention is %d ms, want 30", got)
 		}
 	}

@@ -104,3 +104,24 @@ func TestMirror_AClassicGroupWithAQueuesName(t *testing.T) {
 		l.Equal(copied["other"][0].At, "1")
 	})
 }
+
+// The copy gets the brokers' time as its own retention.ms, which alone would delete the jobs of both.
+func TestMirror_ACopyWaitsOnlyForAQueuesOwnTopic(t *testing.T) {
+	t.Parallel()
+	runMirror(t, 1, func(l mirrorLink) {
+		l.source.Set(kmsg.ConfigResourceTypeBroker, "", "log.retention.ms", "86400000")
+		l.source.CreateQueue(queue.Spec{Name: "own", Partitions: 1})
+		l.source.CreateQueue(queue.Spec{Name: "jobs", Topic: "events", Partitions: 1})
+		sendEach(l.source, "own", "a")
+		sendEach(l.source, "events", "a")
+		l.Pass(time.Minute)
+		l.create(".*")
+		l.Pass(time.Minute)
+		l.switchOver(mirrors.Stop{Force: true})
+		l.Must(l.Controls.AdvanceClock(l.Context(), 48*time.Hour))
+		kept := func(topic string) bool {
+			return l.SumOf(l.Admin.ListStartOffsets(l.Context(), topic)) < l.SumOf(l.Admin.ListEndOffsets(l.Context(), topic))
+		}
+		l.Equal([]bool{kept("own"), kept("events")}, "[true false]")
+	})
+}

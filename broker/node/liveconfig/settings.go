@@ -14,6 +14,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/config"
+	"sluice/protocol/ext/keep"
 	"sluice/protocol/ext/owntopic"
 	"sluice/replication/metadata"
 	"sluice/replication/movelist"
@@ -56,6 +57,9 @@ func (s *Settings) Topic(name string) *config.Topic { return s.topic(name).api }
 
 // ReplicaTopic returns the configs of a topic that replicas use.
 func (s *Settings) ReplicaTopic(name string) *replica.TopicConfig { return s.topic(name).replica }
+
+// Retention returns when a topic removes records by their age.
+func (s *Settings) Retention(name string) keep.Rule { return s.topic(name).replica.Log.Rule }
 
 // Apply applies a metadata delta and reports whether broker configs changed.
 func (s *Settings) Apply(d *metadata.Delta) (brokerChanged bool) {

@@ -103,10 +103,14 @@ var Waits = []struct{ Config, Name string }{
 
 // CutsShort returns the name of a wait in a queue's configs before whose end a job would go, or "".
 func (r Rule) CutsShort(queue map[string]string) string {
+	limit := r.JobsMs()
+	if limit < 0 {
+		return ""
+	}
 	for _, w := range Waits {
 		ms, _ := number(queue[w.Config])
 		// A job may go at the end of its TTL, but must still be there at the end of another wait.
-		if limit := r.JobsMs(); limit >= 0 && ms > 0 && (ms > limit || ms == limit && w.Config != queuewire.TTLMs) {
+		if ms > 0 && (ms > limit || ms == limit && w.Config != queuewire.TTLMs) {
 			return w.Name
 		}
 	}

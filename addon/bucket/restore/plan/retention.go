@@ -76,10 +76,10 @@ func assumeDefaults(t *backup.Recoverable, defaults map[string]string, nowMs int
 	assumed := map[string]string{}
 	retentionMs, _ := strconv.ParseInt(defaults["retention.ms"], 10, 64)
 	retentionBytes, _ := strconv.ParseInt(defaults["retention.bytes"], 10, 64)
+	if t.Expired(keep.Rule{RetentionMs: retentionMs}, nowMs) {
+		assumed["retention.ms"] = "-1"
+	}
 	for _, h := range t.Heads {
-		if retentionMs >= 0 && h.OldestMs < nowMs-retentionMs {
-			assumed["retention.ms"] = "-1"
-		}
 		if retentionBytes >= 0 && h.Bytes > retentionBytes {
 			assumed["retention.bytes"] = "-1"
 		}
