@@ -32,7 +32,7 @@ func (c *Cluster) Quiesce() {
 // bubble spins, or waits for a mutex whose holder waits for time.
 type watchedClock struct {
 	test  string
-	stood atomic.Int64 // real seconds; the watchdog raises it, and each virtual second clears it
+	stood atomic.Int64 // real seconds; the watchdog raises it, and each tick of virtual time clears it
 }
 
 var watchedClocks sync.Map // has each *watchedClock as a key, until its test ends
@@ -56,16 +56,27 @@ func watchClock(t *testing.T) {
 	t.Cleanup(func() { close(ended) })
 	go func() {
 		defer watchedClocks.Delete(w)
-		for ticks := time.Tick(time.Second); ; {
+		ticker, quickTicks := time.NewTicker(time.Second), 0
+		for {
 			select {
-			case <-ticks:
-				w.stood.Store(0)
+			case <-ticker.C:
 			case <-ended:
 				return
+			}
+			quickTicks++
+			if stood := w.stood.Swap(0); stood > 0 {
+				quickTicks = 0
+				ticker.Reset(time.Second)
+			} else if quickTicks == racingTicks {
+				ticker.Reset(time.Minute)
 			}
 		}
 	}()
 }
+
+// A clock races if it ticks this often in a real second, as while a test lets weeks pass with its nodes
+// stopped. A tick in each of those seconds would be most of the test's work.
+const racingTicks = 10_000
 
 // checkClocks counts one real second. A clock may stand for a fifth of -timeout, by default two minutes,
 // so that a run which expects a slow machine raises both limits at once.
