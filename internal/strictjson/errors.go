@@ -44,7 +44,7 @@ func (e *SyntaxError) Unwrap() error { return e.Err }
 // A TypeError reports a value that does not fit its field.
 type TypeError struct {
 	Field string // the path of names and indexes, such as rules.0.name; "" for the whole document
-	Got   string // the value's type in JSON, such as "array"
+	Got   string // the value's type in JSON, such as "array", and its text if only that is wrong
 	cause error
 }
 
@@ -99,13 +99,15 @@ func explainMisfit(e *json.SemanticError) error {
 	case errors.Is(e.Err, jsontext.ErrDuplicateName):
 		return errRepeated(e.JSONPointer)
 	}
-	err := fmt.Errorf("want %s, got %s", jsonType(e.GoType), kindNames[e.JSONKind])
+	got := kindNames[e.JSONKind]
+	err := fmt.Errorf("want %s, got %s", jsonType(e.GoType), got)
 	if len(e.JSONValue) > 0 { // of the right kind, such as 1.5 for an integer
 		err = fmt.Errorf("want %s, got %.40s", jsonType(e.GoType), e.JSONValue)
+		got += fmt.Sprintf(" %.40s", e.JSONValue)
 	} else if e.Err != nil { // of the type's own decoder
 		err = e.Err
 	}
-	return &TypeError{Field: strings.Join(slices.Collect(e.JSONPointer.Tokens()), "."), Got: kindNames[e.JSONKind], cause: err}
+	return &TypeError{Field: strings.Join(slices.Collect(e.JSONPointer.Tokens()), "."), Got: got, cause: err}
 }
 
 var kindNames = map[jsontext.Kind]string{'n': "null", 't': "bool", 'f': "bool", '"': "string", '0': "number", '{': "object", '[': "array"}

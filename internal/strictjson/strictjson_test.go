@@ -72,3 +72,12 @@ func TestUnmarshal_RefusesWhatIsNotUnicode(t *testing.T) {
 		}
 	}
 }
+
+func TestTypeError_NamesTheFieldAndWhatItGot(t *testing.T) {
+	for text, want := range map[string]string{`{"a/b": [1, 1.5]}`: "a/b.1 number 1.5", `{"a": {}}`: "a object", `[]`: " array"} {
+		err := UnmarshalForeign([]byte(text), new(map[string][]int))
+		if e, ok := errors.AsType[*TypeError](err); !ok || e.Field+" "+e.Got != want {
+			t.Errorf("%s: got %#v, want %s", text, err, want)
+		}
+	}
+}

@@ -39,6 +39,9 @@ func readJSON[P any](name string) (file jsonFile[P], _ error) {
 		return file, fmt.Errorf("%s: %w", name, err)
 	}
 	err = strictjson.UnmarshalForeign(text, &file)
+	if syntax, ok := errors.AsType[*strictjson.SyntaxError](err); ok {
+		return file, fmt.Errorf("%s is not valid JSON: line %d: %w", name, syntax.Line, syntax.Err)
+	}
 	if mismatch, ok := errors.AsType[*strictjson.TypeError](err); ok {
 		return file, fmt.Errorf("%s: %s cannot be this %s; --help shows the format", name, cmp.Or(mismatch.Field, "the file"), mismatch.Got)
 	}
