@@ -6,4 +6,4 @@ toolchain go1.27.5
 
 tool golang.org/x/tools/cmd/stress
 
-require golang.org/x/tools v0.50.0 // indirect
+require golang.org/x/tools v0.54.0 // indirect
