@@ -1,15 +1,12 @@
 package client
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
 	"slices"
 	"testing"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func numberedNames(n int) (names []string) {
@@ -59,53 +56,6 @@ func TestByName_ReportsWhatHasChangedBeforeAFailure(t *testing.T) {
 	maps.DeleteFunc(results, func(_ string, err error) bool { return !errors.Is(err, lost) })
 	if err != nil || len(results) != 2*changesPerBatch {
 		t.Errorf("%d names have failed, and the call with %v", len(results), err)
-	}
-}
-
-// echo describes each name that a request has, and counts the requests.
-type echo struct {
-	requests    int
-	failBatches bool
-}
-
-func (e *echo) Request(_ context.Context, r kmsg.Request) (kmsg.Response, error) {
-	e.requests++
-	request := r.(*kmsg.DescribeConfigsRequest)
-	if e.failBatches && len(request.Resources) > 1 {
-		return nil, errors.New("too many")
-	}
-	var response kmsg.DescribeConfigsResponse
-	for _, resource := range request.Resources {
-		response.Resources = append(response.Resources, configsResult{ResourceType: resource.ResourceType, ResourceName: resource.ResourceName})
-	}
-	return &response, nil
-}
-
-func TestReadAhead(t *testing.T) {
-	names := numberedNames(2*NamesPerRead + 1)
-	for _, c := range []struct {
-		name        string
-		asked       []string
-		failBatches bool
-		requests    int
-	}{
-		{"in order", names, false, 3},
-		{"a retry reaches the cluster", []string{names[0], names[0], names[1]}, false, 2},
-		{"an unlisted name", []string{names[0], "other", names[1]}, false, 2},
-		{"a failed batch is not repeated", names[:3], true, 4},
-	} {
-		cluster := &echo{failBatches: c.failBatches}
-		ahead := ReadAhead(cluster, names)
-		for _, name := range c.asked {
-			request := kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{{ResourceName: name}}}
-			response, err := request.RequestWith(t.Context(), ahead)
-			if err != nil || len(response.Resources) != 1 || response.Resources[0].ResourceName != name {
-				t.Fatalf("%s: for %s, got %v, %v", c.name, name, response, err)
-			}
-		}
-		if cluster.requests != c.requests {
-			t.Errorf("%s: %d requests, want %d", c.name, cluster.requests, c.requests)
-		}
 	}
 }
 

@@ -24,6 +24,32 @@ func DescribeTopics(ctx context.Context, to kmsg.Requestor, names ...string) ([]
 	return response.Topics, nil
 }
 
+// ReadTopics is DescribeTopics as a Lookup. A topic's error code is part of its value.
+func ReadTopics(to kmsg.Requestor) Lookup[kmsg.MetadataResponseTopic] {
+	return func(ctx context.Context, names []string) Results[kmsg.MetadataResponseTopic] {
+		topics, err := DescribeTopics(ctx, to, names...)
+		return Keyed(names, topics, err, func(t kmsg.MetadataResponseTopic) string { return Text(t.Topic) })
+	}
+}
+
+// Configs are those of one resource, or its error code.
+type Configs = kmsg.DescribeConfigsResponseResource
+
+// ReadConfigs describes all configs of resources of one type, with their synonyms if those are asked for.
+func ReadConfigs(to kmsg.Requestor, kind kmsg.ConfigResourceType, synonyms bool) Lookup[Configs] {
+	return func(ctx context.Context, names []string) Results[Configs] {
+		request := kmsg.DescribeConfigsRequest{IncludeSynonyms: synonyms}
+		for _, name := range names {
+			request.Resources = append(request.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kind, ResourceName: name})
+		}
+		response, err := request.RequestWith(ctx, to)
+		if err != nil {
+			return Keyed[Configs](names, nil, err, nil)
+		}
+		return Keyed(names, response.Resources, nil, func(c Configs) string { return c.ResourceName })
+	}
+}
+
 // A ConfigChange is an operation on one config. The zero Op sets it.
 type ConfigChange = kmsg.IncrementalAlterConfigsRequestResourceConfig
 

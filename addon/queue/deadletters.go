@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/client"
 	"sluice/protocol/ext/queuewire"
 )
 
@@ -58,11 +59,7 @@ func (c *Client) deadLetters(ctx context.Context, name, topic string) (b backlog
 		b.from = nil
 		return b, ignore(err, kerr.UnknownTopicOrPartition)
 	}
-	redriven, known := c.known.redriven[redriveID(name)]
-	committed := redriven.Fetched
-	if !known {
-		committed, err = c.admin.FetchOffsets(ctx, redriveID(name))
-	}
+	committed, err := client.OrAlone(ctx, c.known.redriven, redriveID(name), c.readCommitted)
 	err = ignore(cmp.Or(err, committed.Error()), kerr.GroupIDNotFound)
 	if err != nil {
 		return b, refusal("fetch the offsets of group "+redriveID(name), err, nil)

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
 
+	"sluice/client"
 	"sluice/internal/progress"
 	"sluice/protocol/ext/queuewire"
 )
@@ -123,7 +124,7 @@ func (c *Client) Describe(ctx context.Context, name string) (d Description, err 
 	}
 	// This comes before the steps that can fail, or an export would say that the queue has no dead letters.
 	d.DeadLetterTopic = d.Configs[deadLetterTopicKey]
-	consumers, err := c.countConsumers(ctx, name)
+	consumers, err := client.OrAlone(ctx, c.known.consumers, name, c.readConsumers)
 	if err != nil {
 		return d, err
 	}
@@ -160,15 +161,6 @@ func (c *Client) Describe(ctx context.Context, name string) (d Description, err 
 	return d, nil
 }
 
-func (c *Client) countConsumers(ctx context.Context, name string) (int, error) {
-	if count, has := c.known.consumers[name]; has {
-		return count, nil
-	}
-	groups, err := c.admin.DescribeShareGroups(ctx, name)
-	err = ignore(cmp.Or(err, groups[name].Err), kerr.GroupIDNotFound)
-	return len(groups[name].Members), refusal("describe group "+name, err, nil)
-}
-
 // countDead also notes whether the dead letters go to a queue.
 func (c *Client) countDead(ctx context.Context, d *Description) (count int64, err error) {
 	d.toQueue, err = c.hasDeadLetterQueue(ctx, d.Name, d.Configs)
@@ -184,23 +176,13 @@ func (c *Client) countDead(ctx context.Context, d *Description) (count int64, er
 
 // partitions returns a share group's partitions in order, with their status if inspect is set.
 func (c *Client) partitions(ctx context.Context, name string, inspect *queuewire.Inspect) ([]Partition, error) {
-	if partitions, has := c.known.partitions[name]; has {
-		return partitions, nil
-	}
-	g, err := c.describeOffsets(ctx, name, inspect)
-	return partitionsOf(g, inspect != nil), err
+	g, err := client.OrAlone(ctx, c.known.offsets, name, c.readGroupOffsets(inspect))
+	return partitionsOf(g, inspect != nil), refusal("describe group "+name, err, nil)
 }
 
-func (c *Client) describeOffsets(ctx context.Context, name string, inspect *queuewire.Inspect) (g kmsg.DescribeShareGroupOffsetsResponseGroup, _ error) {
-	request := kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: name}}}
-	if inspect != nil {
-		queuewire.Put(&request.Groups[0].UnknownTags, inspect)
-	}
-	response, err := request.RequestWith(ctx, c.kafka)
-	if err == nil && len(response.Groups) > 0 {
-		g = response.Groups[0]
-		err = kerr.ErrorForCode(g.ErrorCode)
-	}
+// describeOffsets always asks the coordinator.
+func (c *Client) describeOffsets(ctx context.Context, name string, inspect *queuewire.Inspect) (groupOffsets, error) {
+	g, err := client.OrAlone(ctx, nil, name, c.readGroupOffsets(inspect))
 	return g, refusal("describe group "+name, err, nil)
 }
 

@@ -69,9 +69,11 @@ func (c *Client) Owners(ctx context.Context, listed kadm.ListedGroups) map[strin
 		}
 	}
 	names := slices.Compact(slices.Sorted(maps.Values(candidates)))
-	ahead, queues := client.ReadAhead(c.kafka, names), map[string]bool{}
+	reader := client.NewReader(client.ReadConfigs(c.kafka, kmsg.ConfigResourceTypeGroupConfig, false), client.NamesPerRead, names)
+	queues := map[string]bool{}
 	for _, name := range names { // in any other order, most names would need a request of their own
-		configs, _ := describeConfigs(ctx, ahead, kmsg.ConfigResourceTypeGroupConfig, name) // a list needs no such right
+		described, _ := client.Take(ctx, reader, name) // a list needs no such right
+		configs, _ := configsOf(described)
 		queues[name] = IsQueue(configs)
 	}
 	maps.DeleteFunc(candidates, func(_, name string) bool { return !queues[name] })

@@ -137,7 +137,7 @@ func (c *Client) newDeadLetterTopic(ctx context.Context, s *Spec) (string, error
 
 // lostDeadLetterTopic returns the dead-letter topic that a queue has, if it has been deleted.
 func (c *Client) lostDeadLetterTopic(ctx context.Context, topic string) (string, error) {
-	if first, listed := c.known.starts.Lookup(topic, 0); listed && first.Err == nil {
+	if first, listed := c.known.starts[topic].Value[0]; listed && first.Err == nil {
 		return "", nil
 	}
 	if _, err := c.layout(ctx, topic); !isMissing(err) {

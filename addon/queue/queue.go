@@ -60,7 +60,7 @@ var stepPolicy = retry.Policy{First: retryBackoff / 8, Max: retryBackoff, Attemp
 type Client struct {
 	kafka *kgo.Client
 	admin *kadm.Client
-	known prefetched // empty unless Prefetch has returned the client
+	known batches // empty unless Prefetch has returned the client
 	// checked is nil unless ForOneTask has returned the client. It then holds what the first Create has found.
 	checked *atomic.Pointer[cluster]
 }
@@ -90,36 +90,32 @@ func retryStep(ctx context.Context, step func() error) error {
 
 // configs returns all configs of a topic, or those that are set on a group.
 func (c *Client) configs(ctx context.Context, kind kmsg.ConfigResourceType, name string) (map[string]string, error) {
-	if configs, has := c.known.configs[name]; has && kind == kmsg.ConfigResourceTypeGroupConfig {
-		return maps.Clone(configs), nil
+	known := c.known.configs
+	if kind != kmsg.ConfigResourceTypeGroupConfig {
+		known = nil
 	}
-	return describeConfigs(ctx, c.kafka, kind, name)
-}
-
-func describeConfigs(ctx context.Context, to kmsg.Requestor, kind kmsg.ConfigResourceType, name string) (map[string]string, error) {
-	request := kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{{ResourceType: kind, ResourceName: name}}}
-	response, err := request.RequestWith(ctx, to)
-	if err != nil {
-		return nil, err
-	}
-	return configsIn(response, kind, name)
+	configs, err := client.OrAlone(ctx, known, name, c.readConfigs(kind))
+	return maps.Clone(configs), err
 }
 
 // configsIn returns what Client.configs does, for one resource of a response.
-func configsIn(response *kmsg.DescribeConfigsResponse, kind kmsg.ConfigResourceType, name string) (configs map[string]string, err error) {
-	configs = map[string]string{}
+func configsIn(response *kmsg.DescribeConfigsResponse, kind kmsg.ConfigResourceType, name string) (map[string]string, error) {
 	for _, r := range response.Resources {
-		if r.ResourceType != kind || r.ResourceName != name {
-			continue
-		}
-		err = refusal("describe the configs of "+name, kerr.ErrorForCode(r.ErrorCode), r.ErrorMessage)
-		for _, e := range r.Configs {
-			if e.Value != nil && (kind != kmsg.ConfigResourceTypeGroupConfig || e.Source == kmsg.ConfigSourceGroupConfig) {
-				configs[e.Name] = *e.Value
-			}
+		if r.ResourceType == kind && r.ResourceName == name {
+			return configsOf(r)
 		}
 	}
-	return configs, err
+	return map[string]string{}, nil
+}
+
+func configsOf(r client.Configs) (map[string]string, error) {
+	configs := map[string]string{}
+	for _, e := range r.Configs {
+		if e.Value != nil && (r.ResourceType != kmsg.ConfigResourceTypeGroupConfig || e.Source == kmsg.ConfigSourceGroupConfig) {
+			configs[e.Name] = *e.Value
+		}
+	}
+	return configs, refusal("describe the configs of "+r.ResourceName, kerr.ErrorForCode(r.ErrorCode), r.ErrorMessage)
 }
 
 // settings returns the configs of a queue's group.

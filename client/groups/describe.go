@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -146,6 +147,29 @@ func DescribeOn(ctx context.Context, cl *kgo.Client, broker int32, selected func
 		return nil, err
 	}
 	return listed.Groups, nil
+}
+
+// DescribeListed describes many groups in a few requests to each broker, without lag. It omits those that no
+// broker lists or can describe, for which Describe waits or gives the reason.
+func DescribeListed(ctx context.Context, cl *kgo.Client, ids []string) client.Results[*Group] {
+	cluster, err := kadm.NewClient(cl).BrokerMetadata(ctx)
+	if err != nil {
+		return client.Keyed[*Group](ids, nil, err, nil)
+	}
+	wanted, results := map[string]bool{}, client.Results[*Group]{}
+	for _, id := range ids {
+		wanted[id] = true
+	}
+	for _, broker := range cluster.Brokers {
+		described, _ := DescribeOn(ctx, cl, broker.NodeID, func(id string) bool { return wanted[id] })
+		for _, g := range described {
+			if _, known := protocols[g.Type]; known && g.Err == nil && g.State != "Dead" {
+				g.Coordinator = broker
+				results[g.ID] = client.Result[*Group]{Value: g}
+			}
+		}
+	}
+	return results
 }
 
 // A Listing has the groups that one broker coordinates, with only their type and state.

@@ -43,32 +43,44 @@ type Rebalance struct {
 	Cause string // empty if unknown
 }
 
-// ReadEvidence looks up the last stable offsets of the partitions in which the group lags, whose lag
-// must be set. It leaves out what it cannot read.
-func (g *Group) ReadEvidence(ctx context.Context, cl *kgo.Client) Evidence {
-	return g.evidence(func(topics []string) kadm.ListedOffsets {
-		listed, _ := kadm.NewClient(cl).ListCommittedOffsets(ctx, topics...) // partial after an error
-		return listed
-	})
+// ReadEvidence looks up the last stable offsets of the topics in which the groups lag, whose lag must
+// be set. It returns each group's evidence by its ID, and leaves out what it cannot read.
+func ReadEvidence(ctx context.Context, cl *kgo.Client, all ...*Group) map[string]Evidence {
+	lagging := kadm.TopicsSet{}
+	for _, g := range all {
+		lagging.Merge(g.lagging())
+	}
+	var stable kadm.ListedOffsets
+	if len(lagging) > 0 { // kadm would list all topics
+		stable, _ = kadm.NewClient(cl).ListCommittedOffsets(ctx, lagging.Topics()...) // partial after an error
+	}
+	evidence := map[string]Evidence{}
+	for _, g := range all {
+		evidence[g.ID] = g.evidence(stable)
+	}
+	return evidence
 }
 
-func (g *Group) evidence(lastStable func(topics []string) kadm.ListedOffsets) Evidence {
-	e := Evidence{LastStable: map[topicpartition.Name]int64{}, Leaderless: map[topicpartition.Name]bool{}}
+func (g *Group) lagging() kadm.TopicsSet {
 	lagging := kadm.TopicsSet{}
 	for _, p := range g.Partitions {
 		if p.Lag > 0 {
 			lagging.Add(p.Topic, p.Partition)
 		}
+	}
+	return lagging
+}
+
+func (g *Group) evidence(lastStable kadm.ListedOffsets) Evidence {
+	e := Evidence{LastStable: map[topicpartition.Name]int64{}, Leaderless: map[topicpartition.Name]bool{}}
+	lagging := g.lagging()
+	for _, p := range g.Partitions {
 		if isLeaderless(p.Err) {
 			e.Leaderless[p.Name()] = true
 		}
-	}
-	if len(lagging) == 0 {
-		return e
-	}
-	listed := lastStable(lagging.Topics())
-	for _, p := range g.Partitions {
-		if stable, found := listed.Lookup(p.Topic, p.Partition); found && stable.Err == nil && stable.Offset < p.End {
+		// The evidence must not depend on the other groups, whose topics lastStable has too.
+		stable, found := lastStable.Lookup(p.Topic, p.Partition)
+		if found && lagging[p.Topic] != nil && stable.Err == nil && stable.Offset < p.End {
 			e.LastStable[p.Name()] = stable.Offset
 		}
 	}

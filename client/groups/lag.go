@@ -24,9 +24,17 @@ func (g *Group) Topics() []string {
 	return slices.Compact(topics)
 }
 
-// ReadLag looks up the logs of the group's topics and calls SetLag.
-func (g *Group) ReadLag(ctx context.Context, cl *kgo.Client) {
-	g.SetLag(offsets.Read(ctx, cl, g.Topics()))
+// ReadLag looks up the logs of the groups' topics, and calls SetLag for each group.
+func ReadLag(ctx context.Context, cl *kgo.Client, all ...*Group) {
+	var topics []string
+	for _, g := range all {
+		topics = append(topics, g.Topics()...)
+	}
+	slices.Sort(topics)
+	logs := offsets.Read(ctx, cl, slices.Compact(topics))
+	for _, g := range all {
+		g.SetLag(logs)
+	}
 }
 
 // SetLag computes the lag from the logs of the group's topics. It stays Unknown where logs has no

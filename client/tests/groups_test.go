@@ -32,7 +32,7 @@ func describe(w *brokertest.Cluster, id string) *groups.Group {
 	w.Helper()
 	g, err := groups.Describe(w.Context(), w.Kafka, id)
 	w.Must(err)
-	g.ReadLag(w.Context(), w.Kafka)
+	groups.ReadLag(w.Context(), w.Kafka, g)
 	return g
 }
 
@@ -136,7 +136,7 @@ func TestEveryType(t *testing.T) {
 			w.Equal(lags(g), "8+2 8+2 8+2 = 6")
 			batch, err := groups.DescribeOn(w.Context(), w.Kafka, g.Coordinator.NodeID, func(name string) bool { return name == id })
 			w.Must(err)
-			batch[0].ReadLag(w.Context(), w.Kafka)
+			groups.ReadLag(w.Context(), w.Kafka, batch[0])
 			w.Equal(lags(batch[0]), lags(g))
 
 			if g.Type == groups.Share {
@@ -200,7 +200,7 @@ func TestOlderProtocolVersions(t *testing.T) {
 			w.Must(err)
 			w.Equal(len(all), "2")
 			for _, g := range append(all, g) {
-				g.ReadLag(w.Context(), old)
+				groups.ReadLag(w.Context(), old, g)
 				w.Equal(g.State+" "+lags(g), "Empty 4+6 -1+10 -1+10 = 26")
 			}
 		}

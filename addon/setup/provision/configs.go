@@ -43,27 +43,23 @@ func (k configKind) onWire(name string) string {
 }
 
 // ownConfigs returns the configs that are set on a resource itself, and the keys of those that are secret.
-func ownConfigs(ctx context.Context, to kmsg.Requestor, k configKind, name string) (configs map[string]string, secret []string, _ error) {
+func ownConfigs(ctx context.Context, from *client.Reader[client.Configs], k configKind, name string) (configs map[string]string, secret []string, _ error) {
 	attempt := fmt.Sprintf("describe the configs of %s %s", k.noun, name)
-	request := kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{{ResourceType: k.resource, ResourceName: k.onWire(name)}}}
-	response, err := request.RequestWith(ctx, to)
+	r, err := client.Take(ctx, from, k.onWire(name))
 	if err != nil {
 		return nil, nil, client.Failed(attempt, err, "")
 	}
 	configs = map[string]string{}
-	for _, r := range response.Resources {
-		err = cmp.Or(err, client.Refused(attempt, r.ErrorCode, r.ErrorMessage))
-		for _, e := range r.Configs {
-			switch {
-			case e.Source != k.source:
-			case e.Value != nil:
-				configs[e.Name] = *e.Value
-			case e.IsSensitive:
-				secret = append(secret, e.Name)
-			}
+	for _, e := range r.Configs {
+		switch {
+		case e.Source != k.source:
+		case e.Value != nil:
+			configs[e.Name] = *e.Value
+		case e.IsSensitive:
+			secret = append(secret, e.Name)
 		}
 	}
-	return configs, secret, err
+	return configs, secret, client.Refused(attempt, r.ErrorCode, r.ErrorMessage)
 }
 
 func (c Cluster) brokerIDs(ctx context.Context) (ids []string, _ error) {

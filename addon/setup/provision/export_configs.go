@@ -50,10 +50,10 @@ func (e *export) dropLocal(k configKind, name string, configs map[string]string)
 }
 
 // configs returns the configs of a resource that another cluster can get.
-func (e *export) configs(ctx context.Context, to kmsg.Requestor, k configKind, name string) (configs map[string]string, err error) {
+func (e *export) configs(ctx context.Context, from *client.Reader[client.Configs], k configKind, name string) (configs map[string]string, err error) {
 	var secret []string
 	err = e.retry(ctx, func(ctx context.Context) (err error) {
-		configs, secret, err = ownConfigs(ctx, to, k, name)
+		configs, secret, err = ownConfigs(ctx, from, k, name)
 		return err
 	})
 	delete(configs, mirror.MarkKey)
@@ -88,7 +88,7 @@ func (e *export) topics(ctx context.Context) error {
 	e.omitHidden(ctx, topics)
 	specs := e.queueSpecs(queues)
 	exported := slices.DeleteFunc(topics.Names(), func(name string) bool { return owntopic.Is(name) || strings.HasPrefix(name, "__") })
-	ahead := client.ReadAhead(e.Kafka, exported)
+	reader := topicKind.reader(e.Kafka, exported...)
 	moves := reassign.TryList(ctx, e.Kafka) // or a file that is written during a drain would add replicas
 	for _, t := range topics.Sorted() {
 		if owntopic.Is(t.Topic) {
@@ -98,7 +98,7 @@ func (e *export) topics(ctx context.Context) error {
 			e.omit("topic %s is left out, because its name marks it as internal", t.Topic)
 			continue
 		}
-		configs, err := e.configs(ctx, ahead, topicKind, t.Topic)
+		configs, err := e.configs(ctx, reader, topicKind, t.Topic)
 		if err != nil {
 			return err
 		}
@@ -174,9 +174,9 @@ func (e *export) queueSpecs(queues []queue.Description) map[string]*queue.Spec {
 
 // resources returns those of the named resources that have configs.
 func (e *export) resources(ctx context.Context, k configKind, names ...string) (resources []setup.Resource, _ error) {
-	ahead := client.ReadAhead(e.Kafka, names)
+	reader := k.reader(e.Kafka, names...)
 	for _, name := range names {
-		switch configs, err := e.configs(ctx, ahead, k, name); {
+		switch configs, err := e.configs(ctx, reader, k, name); {
 		case errors.Is(err, kerr.GroupAuthorizationFailed):
 			e.lack("", "some configs are left out: %w", err)
 		case err != nil:
@@ -189,7 +189,7 @@ func (e *export) resources(ctx context.Context, k configKind, names ...string) (
 }
 
 func (e *export) brokers(ctx context.Context) error {
-	all, err := e.configs(ctx, e.Kafka, allBrokersKind, setup.DefaultBroker)
+	all, err := e.configs(ctx, allBrokersKind.reader(e.Kafka), allBrokersKind, setup.DefaultBroker)
 	if err != nil {
 		return err
 	}

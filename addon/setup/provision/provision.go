@@ -100,7 +100,7 @@ type planner struct {
 	*connection
 	phases    int // of the turns so far
 	creations creations
-	known     prefetched
+	known     batches
 	file      *setup.File
 	subjects  map[string][]*version // the file's schemas that have been planned, in order
 	deletions map[slot]bool         // the versions that the plan deletes softly
@@ -137,7 +137,7 @@ func (c Cluster) Plan(ctx context.Context, f *setup.File, o Options) (*Plan, err
 	for _, s := range imports.deletions() {
 		p.deletions[slot{s.Subject, int(s.Version)}] = true
 	}
-	p.prefetch(ctx)
+	p.readBatches(ctx)
 	p.passwords = p.testPasswords(ctx)
 	// Imports precede the registry's configs, which could rewrite or redirect them, and other schemas
 	// precede its modes, except one that ends READONLY. Brokers' defaults precede the topics that they shape.

@@ -45,7 +45,7 @@ func (p *planner) queue(ctx context.Context, q setup.Queue) error {
 func (p *planner) createQueue(ctx context.Context, place setup.Place, spec queue.Spec) {
 	warning := new("")
 	step := Step{Action: "create", Kind: "queue", Name: spec.Name, outcome: warning}
-	// The prefetched topics spare a file of new queues a request for each. Create reports an error.
+	// The batches of topics spare a file of new queues a request for each. Create reports an error.
 	if topic, _ := describeTopic(ctx, p.known.topics, cmp.Or(spec.Topic, spec.Name)); topic != nil {
 		step.Detail = p.known.queues.PreviewCreate(ctx, spec)
 	}
@@ -126,7 +126,7 @@ func (p *planner) topicOfQueue(ctx context.Context, q setup.Queue, spec queue.Sp
 func (p *planner) withDeleteOnAck(ctx context.Context, q setup.Queue, spec queue.Spec, topicExists bool) (_ setup.Configs, err error) {
 	name, planned := cmp.Or(q.Topic, q.Name), map[string]string{}
 	if topicExists {
-		planned, _, err = ownConfigs(ctx, p.known.topics, topicKind, name)
+		planned, _, err = ownConfigs(ctx, p.known.topicConfigs, topicKind, name)
 		if err != nil {
 			return nil, err
 		}

@@ -89,7 +89,7 @@ func (p *planner) topicSeeds(ctx context.Context, t setup.Topic) error {
 	if err != nil {
 		return err
 	}
-	existing, err := describeTopic(ctx, p.Kafka, t.Name)
+	existing, err := describeTopic(ctx, topicReader(p.Kafka), t.Name)
 	if err != nil {
 		return err
 	}
@@ -294,7 +294,7 @@ func (s *seeding) write(ctx context.Context, t *kmsg.MetadataResponseTopic, part
 
 // describeSeeded returns a retriable error until the broker knows the topic that an earlier step has made.
 func (s *seeding) describeSeeded(ctx context.Context) (*kmsg.MetadataResponseTopic, error) {
-	t, err := describeTopic(ctx, s.via.kafka, s.topic)
+	t, err := describeTopic(ctx, topicReader(s.via.kafka), s.topic)
 	if err == nil && (t == nil || len(t.Partitions) < s.partitions) {
 		err = client.Failed("describe topic "+s.topic, kerr.UnknownTopicOrPartition, "")
 	}

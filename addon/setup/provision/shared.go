@@ -36,7 +36,7 @@ func (p *planner) withWholeRetention(ctx context.Context, t setup.Topic) (setup.
 	if t.Configs[retentionKey] == "" || t.Configs[queuewire.KeepFinishedMs] != "" {
 		return t.Configs, nil
 	}
-	current, _, err := ownConfigs(ctx, p.known.topics, topicKind, t.Name)
+	current, _, err := ownConfigs(ctx, p.known.topicConfigs, topicKind, t.Name)
 	if current[retentionKey] != "-1" || current[queuewire.KeepFinishedMs] == "" {
 		return t.Configs, err
 	}

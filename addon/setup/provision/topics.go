@@ -22,15 +22,11 @@ import (
 )
 
 // describeTopic returns nil for a topic that does not exist.
-func describeTopic(ctx context.Context, to kmsg.Requestor, name string) (*kmsg.MetadataResponseTopic, error) {
-	topics, err := client.DescribeTopics(ctx, to, name)
+func describeTopic(ctx context.Context, from *client.Reader[kmsg.MetadataResponseTopic], name string) (*kmsg.MetadataResponseTopic, error) {
+	t, err := client.Take(ctx, from, name)
 	if err != nil {
 		return nil, client.Failed("describe topic "+name, err, "")
 	}
-	if len(topics) != 1 {
-		return nil, errors.New("the Metadata response lacks the topic")
-	}
-	t := &topics[0]
 	if t.ErrorCode == kerr.UnknownTopicOrPartition.Code || t.ErrorCode == kerr.InvalidTopicException.Code { // creating it explains the latter
 		return nil, nil
 	}
@@ -38,7 +34,7 @@ func describeTopic(ctx context.Context, to kmsg.Requestor, name string) (*kmsg.M
 		t.ErrorCode = kerr.LeaderNotAvailable.Code
 	}
 	slices.SortFunc(t.Partitions, func(a, b kmsg.MetadataResponseTopicPartition) int { return cmp.Compare(a.Partition, b.Partition) })
-	return t, client.Refused("describe topic "+name, t.ErrorCode, nil)
+	return &t, client.Refused("describe topic "+name, t.ErrorCode, nil)
 }
 
 func (p *planner) topic(ctx context.Context, t setup.Topic) error {
@@ -109,7 +105,7 @@ func (c *connection) createTopic(ctx context.Context, t setup.Topic, validateOnl
 // existingTopic plans an entry under topics, unless the topic is a queue's own. The queue's workers would get
 // the topic's records, and the queue would delete them.
 func (p *planner) existingTopic(ctx context.Context, t setup.Topic, existing *kmsg.MetadataResponseTopic) error {
-	configs, _, err := ownConfigs(ctx, p.known.topics, topicKind, t.Name)
+	configs, _, err := ownConfigs(ctx, p.known.topicConfigs, topicKind, t.Name)
 	if errors.Is(err, kerr.TopicAuthorizationFailed) { // an entry without configs needs no such right
 		return p.updateTopic(ctx, t, existing)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"sluice/client"
 	"sluice/client/groups"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
@@ -88,14 +89,15 @@ partitions, compare the group's rate with the producers' and estimate the time t
 			defer done()
 			described := []describedGroup{}
 			var errs []error
-			known := groups.NewPrefetch(ctx, c.Client, ids).WithEvidence(ctx, c.Client)
+			reader := client.NewReader(readGroups(c, true), len(ids), ids)
 			for _, group := range ids {
-				d, err := describeGroup(ctx, c, known, group, earlier[group])
+				now, err := client.Take(ctx, reader, group)
 				if err != nil {
 					errs = append(errs, err)
 					continue
 				}
-				described = append(described, d)
+				progress.Made(ctx)
+				described = append(described, describeGroup(c, now, earlier[group]))
 			}
 			return errors.Join(f.Print(cmd.OutOrStdout(), described, func(w io.Writer) error {
 				for i, d := range described {
@@ -114,10 +116,11 @@ partitions, compare the group's rate with the producers' and estimate the time t
 	return f.AddTo(cmd)
 }
 
-// sighting is an earlier description of a group, with its lag.
+// sighting is a description of a group, with its lag.
 type sighting struct {
-	group *groups.Group
-	at    time.Time
+	group    *groups.Group
+	evidence groups.Evidence // empty in an earlier one
+	at       time.Time
 }
 
 // observe describes the groups and then waits for the period, if there is one. It leaves a group's
@@ -132,10 +135,11 @@ func observe(cmd *cobra.Command, f *connect.Flags, ids []string, period time.Dur
 		return nil, err
 	}
 	defer done()
-	known := groups.NewPrefetch(ctx, c.Client, ids)
+	reader := client.NewReader(readGroups(c, false), len(ids), ids)
 	for _, id := range ids {
-		if g, err := findWithLag(ctx, c, known, id); err == nil {
-			seen[id] = &sighting{g, time.Now()}
+		if s, err := client.Take(ctx, reader, id); err == nil {
+			progress.Made(ctx)
+			seen[id] = s
 		}
 	}
 	if len(seen) == 0 {
@@ -144,17 +148,30 @@ func observe(cmd *cobra.Command, f *connect.Flags, ids []string, period time.Dur
 	return seen, clock.Sleep(cmd.Context(), clock.System(), period)
 }
 
-func findWithLag(ctx context.Context, c *connect.Client, known groups.Prefetch, id string) (g *groups.Group, err error) {
-	g = known.Group(id)
-	if g == nil {
-		g, err = findGroup(ctx, c, id)
-		if err != nil {
-			return nil, err
+// readGroups describes groups that must exist.
+func readGroups(c *connect.Client, withEvidence bool) client.Lookup[*sighting] {
+	return func(ctx context.Context, ids []string) client.Results[*sighting] {
+		var found client.Results[*groups.Group]
+		if len(ids) == 1 {
+			found = client.ResultsOf(ids, func(id string) (*groups.Group, error) { return findGroup(ctx, c, id) })
+		} else {
+			found = groups.DescribeListed(ctx, c.Client, ids)
 		}
+		all := client.Values(found)
+		groups.ReadLag(ctx, c.Client, all...)
+		var evidence map[string]groups.Evidence
+		if withEvidence {
+			evidence = groups.ReadEvidence(ctx, c.Client, all...)
+		}
+		if len(ids) > 1 && ctx.Err() != nil { // one group's silent broker may have cost the others their lag
+			return nil
+		}
+		results := client.Results[*sighting]{}
+		for id, r := range found {
+			results[id] = client.Result[*sighting]{Value: &sighting{r.Value, evidence[id], time.Now()}, Err: r.Err}
+		}
+		return results
 	}
-	known.ReadLag(ctx, c.Client, g)
-	progress.Made(ctx)
-	return g, nil
 }
 
 func diagnose(g *groups.Group, evidence groups.Evidence, earlier *sighting) groupDiagnosis {
@@ -170,14 +187,11 @@ func diagnose(g *groups.Group, evidence groups.Evidence, earlier *sighting) grou
 	return shown
 }
 
-func describeGroup(ctx context.Context, c *connect.Client, known groups.Prefetch, id string, earlier *sighting) (describedGroup, error) {
-	g, err := findWithLag(ctx, c, known, id)
-	if err != nil {
-		return describedGroup{}, err
-	}
+func describeGroup(c *connect.Client, now, earlier *sighting) describedGroup {
+	g := now.group
 	d := describedGroup{
-		Group: id, State: g.State, Protocol: g.Assignor, Coordinator: g.Coordinator.NodeID, TotalLag: max(g.Lag(), 0),
-		Members: []groupMember{}, Partitions: []groupPartition{}, Diagnosis: diagnose(g, known.ReadEvidence(ctx, c.Client, g), earlier),
+		Group: g.ID, State: g.State, Protocol: g.Assignor, Coordinator: g.Coordinator.NodeID, TotalLag: max(g.Lag(), 0),
+		Members: []groupMember{}, Partitions: []groupPartition{}, Diagnosis: diagnose(g, now.evidence, earlier),
 	}
 	for _, m := range g.Members {
 		d.Members = append(d.Members, groupMember{m.ID, m.InstanceID, m.ClientID, m.Host, m.Assigned()})
@@ -193,7 +207,7 @@ func describeGroup(ctx context.Context, c *connect.Client, known groups.Prefetch
 		}
 		d.Partitions = append(d.Partitions, row)
 	}
-	return d, nil
+	return d
 }
 
 func (d describedGroup) write(w io.Writer) error {

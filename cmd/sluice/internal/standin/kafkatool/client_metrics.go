@@ -87,8 +87,9 @@ func (t *clientMetricsTool) describe(ctx context.Context, c *connect.Client) err
 	case t.name != "":
 		names = []string{t.name}
 	}
+	reader := configsReader(c, kmsg.ConfigResourceTypeClientMetrics, names)
 	for _, name := range names {
-		configs, err := describeConfigs(ctx, c, kmsg.ConfigResourceTypeClientMetrics, name)
+		configs, err := describeConfigs(ctx, reader, name)
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}

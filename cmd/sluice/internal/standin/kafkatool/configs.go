@@ -75,9 +75,9 @@ func (t *configsTool) describe(ctx context.Context, c *connect.Client) error {
 			return err
 		}
 	}
-	ahead := client.ReadAhead(c, names)
+	reader := configsReader(c, kind.resource, names)
 	for _, name := range names {
-		switch configs, err := describeConfigs(ctx, ahead, kind.resource, name); {
+		switch configs, err := describeConfigs(ctx, reader, name); {
 		case errors.Is(err, kerr.UnknownTopicOrPartition) && !t.all:
 			t.printf("The topic '%s' doesn't exist and doesn't have dynamic config.\n", name)
 		case err != nil:
@@ -164,16 +164,17 @@ func (t *configsTool) print(kind entityType, name string, configs []configEntry)
 type configEntry = kmsg.DescribeConfigsResponseResourceConfig
 
 // describeConfigs returns a resource's configs, sorted by name.
-func describeConfigs(ctx context.Context, to kmsg.Requestor, kind kmsg.ConfigResourceType, name string) ([]configEntry, error) {
-	request := kmsg.DescribeConfigsRequest{IncludeSynonyms: true, Resources: []kmsg.DescribeConfigsRequestResource{{ResourceType: kind, ResourceName: name}}}
-	response, err := request.RequestWith(ctx, to)
+// configsReader serves describeConfigs for names in this order.
+func configsReader(c *connect.Client, kind kmsg.ConfigResourceType, names []string) *client.Reader[client.Configs] {
+	return client.NewReader(client.ReadConfigs(c, kind, true), client.NamesPerRead, names)
+}
+
+func describeConfigs(ctx context.Context, from *client.Reader[client.Configs], name string) ([]configEntry, error) {
+	resource, err := client.Take(ctx, from, name)
 	if err != nil {
 		return nil, err
 	}
-	var configs []configEntry
-	for _, resource := range response.Resources {
-		configs, err = resource.Configs, kerr.ErrorForCode(resource.ErrorCode)
-	}
+	configs, err := resource.Configs, kerr.ErrorForCode(resource.ErrorCode)
 	slices.SortFunc(configs, func(a, b configEntry) int { return cmp.Compare(a.Name, b.Name) })
 	return configs, err
 }

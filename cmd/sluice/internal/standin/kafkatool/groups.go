@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/client"
 	"sluice/client/groups"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/output"
@@ -47,7 +48,7 @@ type groupsTool struct {
 	conn                *connection
 	groups, topics      []string
 	states, types, file string
-	prefetched          groups.Prefetch // of --all-groups, whose groups all have the right kind
+	reader              *client.Reader[*groups.Group] // set by selected
 
 	allGroups, members, verbose, execute, dryRun, export bool
 }
@@ -174,34 +175,60 @@ func (t *groupsTool) list(ctx context.Context, c *connect.Client) error {
 	return err
 }
 
+// selected returns the names of the groups, and prepares load.
 func (t *groupsTool) selected(ctx context.Context, c *connect.Client) ([]string, error) {
+	t.reader = client.NewReader(t.readGroups(c), 1, nil) // a batch would not check the kind of a named group
 	if _, err := t.oneOf("group", "all-groups"); err != nil || !t.allGroups {
 		return t.groups, err
 	}
 	all, err := t.listGroups(ctx, c)
-	if err == nil && (t.flags.Changed("describe") || t.flags.Changed("reset-offsets")) {
-		t.prefetched = groups.NewPrefetch(ctx, c.Client, all.Groups())
+	if t.flags.Changed("describe") || t.flags.Changed("reset-offsets") {
+		t.reader = client.NewReader(t.readGroups(c), len(all), all.Groups())
 	}
 	return all.Groups(), err
 }
 
 // load describes a group, and fails if one of its offsets could not be read.
-func (t *groupsTool) load(ctx context.Context, c *connect.Client, id string) (g *groups.Group, err error) {
-	g = t.prefetched.Group(id)
-	if g == nil {
-		err = untilAnswered(ctx, func(ctx context.Context) error { // a broker may be restarting
-			g, err = t.kind.load(ctx, c.Client, id)
-			return err
-		})
-	}
-	if err != nil {
-		return nil, err
-	}
-	progress.Made(ctx)
-	for _, p := range g.Partitions {
-		err = cmp.Or(err, p.Err)
+func (t *groupsTool) load(ctx context.Context, id string) (*groups.Group, error) {
+	g, err := client.Take(ctx, t.reader, id)
+	if err == nil {
+		progress.Made(ctx)
 	}
 	return g, err
+}
+
+// readGroups also reads the lag, if the tool prints it.
+func (t *groupsTool) readGroups(c *connect.Client) client.Lookup[*groups.Group] {
+	return func(ctx context.Context, ids []string) (found client.Results[*groups.Group]) {
+		if len(ids) == 1 {
+			found = client.ResultsOf(ids, func(id string) (g *groups.Group, err error) {
+				err = untilAnswered(ctx, func(ctx context.Context) error { // a broker may be restarting
+					g, err = t.kind.load(ctx, c.Client, id)
+					return err
+				})
+				return g, err
+			})
+		} else {
+			found = groups.DescribeListed(ctx, c.Client, ids)
+		}
+		for _, g := range client.Values(found) { // before ReadLag adds the errors of the logs, which are not fatal
+			if i := slices.IndexFunc(g.Partitions, func(p groups.Partition) bool { return p.Err != nil }); i >= 0 {
+				found[g.ID] = client.Result[*groups.Group]{Err: g.Partitions[i].Err}
+			}
+		}
+		if t.printsLag() {
+			progress.Made(ctx)
+			groups.ReadLag(ctx, c.Client, client.Values(found)...)
+			if len(ids) > 1 && ctx.Err() != nil { // one group's silent broker may have cost the others their lag
+				return nil
+			}
+		}
+		return found
+	}
+}
+
+func (t *groupsTool) printsLag() bool {
+	return t.kind.noun == consumerKind.noun && t.flags.Changed("describe") && t.states == "" && !t.members
 }
 
 // printTable prints a blank line and then aligned columns, the layout that scripts cut with awk. A

@@ -24,7 +24,7 @@ func (t *groupsTool) delete(ctx context.Context, c *connect.Client) error {
 	}
 	if t.kind.noun == shareKind.noun { // DeleteGroups would delete a group of any type
 		for _, name := range names {
-			if _, err := t.load(ctx, c, name); err != nil {
+			if _, err := t.load(ctx, name); err != nil {
 				return err
 			}
 		}

@@ -29,7 +29,7 @@ func (t *groupsTool) describeEach(describe groupVisitor) func(context.Context, *
 			return errors.New("--state takes a value only with --list")
 		}
 		for _, name := range names {
-			g, err := t.load(ctx, c, name)
+			g, err := t.load(ctx, name)
 			if err != nil {
 				return err
 			}
@@ -89,7 +89,6 @@ func (t *groupsTool) describeMembers(g *groups.Group) error {
 // partition that has neither a commit nor an owner. Its LAG is the plain difference of the two
 // columns before it: absent without a commit, and not clamped to the log as groups.Partition.Lag is.
 func (t *groupsTool) describeOffsets(ctx context.Context, c *connect.Client, g *groups.Group) error {
-	t.prefetched.ReadLag(ctx, c.Client, g)
 	var rows [][]any
 	var failure error
 	for _, p := range g.Partitions {

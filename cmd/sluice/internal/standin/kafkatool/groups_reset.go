@@ -43,7 +43,7 @@ func (t *groupsTool) reset(ctx context.Context, c *connect.Client) error {
 	}
 	var planned []plannedReset
 	for _, name := range slices.Sorted(maps.Keys(goals)) {
-		g, err := t.load(ctx, c, name)
+		g, err := t.load(ctx, name)
 		if err != nil {
 			return err
 		}

@@ -50,14 +50,14 @@ func (t *topicsTool) describe(ctx context.Context, c *connect.Client) error {
 		return err
 	}
 	t.moves = reassign.TryList(ctx, c.Client)
-	ahead := client.ReadAhead(c, names)
+	reader := configsReader(c, kmsg.ConfigResourceTypeTopic, names)
 	for batch := range slices.Chunk(names, client.NamesPerRead) {
 		topics, err := describePartitions(ctx, c, batch, t.pageSize)
 		if err != nil {
 			return t.fail(err)
 		}
 		for _, name := range batch {
-			configs, err := describeConfigs(ctx, ahead, kmsg.ConfigResourceTypeTopic, name)
+			configs, err := describeConfigs(ctx, reader, name)
 			if err := cmp.Or(kerr.ErrorForCode(topics[name].ErrorCode), err); err != nil {
 				return t.fail(err)
 			}

@@ -75,7 +75,7 @@ func groupDescribe(ctx context.Context, in *invocation) error {
 			if err != nil {
 				return err
 			}
-			g.ReadLag(ctx, cl.Client)
+			groups.ReadLag(ctx, cl.Client, g)
 			for _, p := range g.Partitions {
 				if p.Err != nil { // the total would look too small
 					failure = cmp.Or(failure, fmt.Errorf("cannot read the lag of %s-%d: %w", p.Topic, p.Partition, p.Err))
