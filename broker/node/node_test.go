@@ -3,6 +3,8 @@ package node
 import (
 	"testing"
 
+	"go.uber.org/zap"
+
 	"sluice/broker/config"
 	"sluice/broker/security/authn"
 	"sluice/internal/memory"
@@ -73,7 +75,7 @@ func TestNew_GOMEMLIMITDoesNotLimitPartitions(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := New(Options{Static: static.WithRuntime(config.Runtime{MemoryBytes: 3 << 30, SoftMemoryBytes: 64 << 20})})
+	n := New(Options{Log: zap.NewNop(), Static: static.WithRuntime(config.Runtime{MemoryBytes: 3 << 30, SoftMemoryBytes: 64 << 20})})
 	if got := n.Memory().Pool(memory.Partitions).Limit(); got != memory.Partitions.Of(3<<30) {
 		t.Errorf("partitions may hold %d bytes", got)
 	}
