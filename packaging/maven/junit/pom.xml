@@ -21,7 +21,7 @@
     <resources><resource><directory>../src</directory><includes><include>META-INF/**</include></includes></resource></resources>
     <plugins>
       <plugin>
-        <groupId>org.codehaus.mojo</groupId><artifactId>build-helper-maven-plugin</artifactId><version>3.6.0</version>
+        <groupId>org.codehaus.mojo</groupId><artifactId>build-helper-maven-plugin</artifactId><version>3.8.0</version>
         <configuration><sources><source>${sluice.root}/compat-tests/fixtures/junit/src/main/java</source></sources></configuration>
         <executions><execution><goals><goal>add-source</goal></goals></execution></executions>
       </plugin>
@@ -36,7 +36,7 @@
         </configuration>
       </plugin>
       <plugin>
-        <artifactId>maven-source-plugin</artifactId><version>3.3.1</version>
+        <artifactId>maven-source-plugin</artifactId><version>3.4.0</version>
         <configuration><archive><addMavenDescriptor>false</addMavenDescriptor></archive></configuration>
         <executions><execution><goals><goal>jar-no-fork</goal></goals></execution></executions>
       </plugin>

@@ -16,7 +16,7 @@
   <build>
     <plugins>
       <plugin>
-        <groupId>org.codehaus.mojo</groupId><artifactId>exec-maven-plugin</artifactId><version>3.5.0</version>
+        <groupId>org.codehaus.mojo</groupId><artifactId>exec-maven-plugin</artifactId><version>3.7.0</version>
         <configuration><executable>go</executable><workingDirectory>${sluice.root}</workingDirectory></configuration>
         <executions>
           <execution>
