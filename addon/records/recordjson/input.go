@@ -38,10 +38,9 @@ func Parse(line []byte, o InputOptions) (Decoded, error) {
 }
 
 func advise(line []byte, err error) error {
-	if notText := strictjson.CheckText(line); notText != nil {
-		return fmt.Errorf("%w; use keyBase64 and valueBase64 for binary data", notText)
-	}
 	switch {
+	case errors.Is(err, strictjson.ErrNotUnicode):
+		return fmt.Errorf("%w; use keyBase64 and valueBase64 for binary data", err)
 	case jsontext.Value(line).Kind() == '[':
 		return errors.New("want one object per line, not an array; jq -c '.[]' converts one")
 	case errors.Is(err, strictjson.ErrIncomplete):

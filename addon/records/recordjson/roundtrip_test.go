@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"math/rand/v2"
 	"reflect"
+	"strings"
 	"testing"
 	"time"
 
@@ -66,6 +67,16 @@ func TestHalfOfACharacterIsRefused(t *testing.T) {
 	for line, valid := range map[string]bool{`{"value":"\ud83d"}`: false, `{"key":"\ude00a"}`: false, `{"value":"\ud83d\ude00"}`: true, `{"value":"\\ud83d"}`: true} {
 		if _, err := Parse([]byte(line), InputOptions{}); (err == nil) != valid {
 			t.Errorf("%s: %v", line, err)
+		}
+	}
+}
+
+func TestBytesThatAreNoTextGetAdvice(t *testing.T) {
+	for _, line := range []string{`{"value":"X"}`, `{"key":{"a":"X"}}`, `{"headers":{"X":""}}`, `{"headers":{"a":"X"}}`, `{"headers":[{"key":"X"}]}`, `{"topic":"X"}`} {
+		for _, bad := range []string{"\xe9", `\ud83d`} {
+			if _, err := Parse([]byte(strings.Replace(line, "X", bad, 1)), InputOptions{}); err == nil || !strings.Contains(err.Error(), "valueBase64") {
+				t.Errorf("%s with %q: %v", line, bad, err)
+			}
 		}
 	}
 }
