@@ -200,7 +200,11 @@ func (c *connection) configure(s settings, target *connect.Target, options ...kg
 func untilAnswered(ctx context.Context, attempt func(context.Context) error) error {
 	var last error
 	return retry.Every(retryBackoff).Do(ctx, mayPass, func() error {
-		if err := attempt(ctx); err == nil || last == nil || ctx.Err() == nil {
+		err := attempt(ctx)
+		// A socket has its own timer for the deadline, which can fire before that of ctx.
+		deadline, bounded := ctx.Deadline()
+		cutShort := ctx.Err() != nil || bounded && !time.Now().Before(deadline)
+		if err == nil || last == nil || !cutShort {
 			last = err
 		}
 		return last

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"os"
 	"regexp"
 	"testing"
 	"testing/synctest"
@@ -63,4 +64,31 @@ func TestUntilAnswered_ReturnsTheErrorOfTheLastWholeAttempt(t *testing.T) {
 			}
 		})
 	}
+}
+
+// lateContext ends after its deadline, as any does on a busy machine.
+type lateContext struct {
+	context.Context
+	deadline time.Time
+}
+
+func (c lateContext) Deadline() (time.Time, bool) { return c.deadline, true }
+
+func TestUntilAnswered_IgnoresASocketsTimeoutAtTheDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ends, cancel := context.WithTimeout(t.Context(), time.Minute+time.Millisecond)
+		defer cancel()
+		ctx, attempts := lateContext{ends, time.Now().Add(time.Minute)}, 0
+		err := untilAnswered(ctx, func(context.Context) error {
+			attempts++
+			if attempts == 1 {
+				return io.EOF
+			}
+			time.Sleep(time.Until(ctx.deadline))
+			return os.ErrDeadlineExceeded
+		})
+		if !errors.Is(err, io.EOF) {
+			t.Errorf("got %v, want EOF", err)
+		}
+	})
 }
