@@ -124,7 +124,7 @@ func (c *Cluster) look(ctx context.Context, view *plan.Cluster) (hasBucket bool,
 	return hasBucket, nil
 }
 
-// usesBucket also holds for a broker of an earlier release, whose restore then refuses the repair.
+// usesBucket goes by the configs of a broker without a report, such as one of Apache Kafka.
 func usesBucket(b health.Broker) bool {
 	if n := b.Node(); n != nil {
 		return n.Backup != nil

@@ -143,7 +143,7 @@ func (h *Handlers) checkBrokerConfigs(c *pipeline.Context, r *alteredResource, i
 	if denied := r.authorizeMirrors(c); denied != nil {
 		return denied
 	}
-	// The controller checks this too, unless it is the earlier release, which would upload the login to the bucket.
+	// The controller checks this too, unless it is Apache Kafka, which would store the login like any unknown config.
 	if slices.ContainsFunc(r.edits, func(e configEdit) bool { return mirror.SourcePart.Is(e.name) && e.value != nil }) {
 		if rejected := h.Controller.Image().CheckMirrorSupport(); rejected != nil {
 			return rejected

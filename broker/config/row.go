@@ -68,7 +68,7 @@ type Row struct {
 	Ignored  string // why the config has no effect; empty if it has one
 	Doc      string
 
-	// Only the tables of an earlier release set these; see release.go.
+	// Only the tables of an earlier release of Kafka set these; see release.go.
 	restored bool                 // a later release removed the config
 	addedIn  kafkaversion.Version // the later release that added it, or 0
 }

@@ -198,8 +198,8 @@ func mostComplete(brokers []int32, logs map[int32]electwire.Log) int32 {
 	return brokers[slices.Index(positions, slices.MaxFunc(positions, partition.Completeness(positions)))]
 }
 
-// ElectChosen carries out the choices, and returns the sorted results. If the controller is Kafka or an
-// earlier release, a choice that it would not make itself fails with UNSUPPORTED_VERSION.
+// ElectChosen carries out the choices, and returns the sorted results. If the controller is Kafka,
+// a choice that it would not make itself fails with UNSUPPORTED_VERSION.
 func ElectChosen(ctx context.Context, cl *kgo.Client, choices []Choice) ([]Election, error) {
 	var results []Election
 	var due []Choice

@@ -139,10 +139,10 @@ func (m *Machine) checkEdit(r ConfigResource, e configEdit) *Error {
 }
 
 func (m *Machine) checkOwnTopicConfigs(r ConfigResource, configs map[string]string) error {
-	_, anyEarlier := m.next.BrokerWithout(owntopic.SealFeature)
+	_, unprotected := m.next.BrokerWithout(owntopic.SealFeature)
 	_, exists := m.next.topic(r.Name)
 	before := m.next.configsOf(r)
-	return cmp.Or(owntopic.CheckSealChange(r.Name, before, configs, exists, !anyEarlier), owntopic.CheckConfigs(r.Name, before, configs))
+	return cmp.Or(owntopic.CheckSealChange(r.Name, before, configs, exists, !unprotected), owntopic.CheckConfigs(r.Name, before, configs))
 }
 
 func (m *Machine) validateConfigs(r ConfigResource, configs map[string]string) *Error {

@@ -116,7 +116,7 @@ type ReadResult struct {
 }
 
 // The tagged fields of a partition in a Fetch response that carry ReadResult.RestoredTo and WrittenMs, each
-// as an int64. Kafka and earlier releases skip them.
+// as an int64. Kafka skips both, and release 0.10 the second.
 const (
 	RestoredToTag = 0x534c52
 	WrittenMsTag  = 0x534c57

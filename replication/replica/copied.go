@@ -40,7 +40,7 @@ func (r *Replica) AppendCopied(batches []byte, leaderEpoch record.LeaderEpoch, n
 		if err != nil {
 			return err
 		}
-		// Followers that run Kafka or an earlier release would refuse it for ever.
+		// Followers that run Kafka would refuse it for ever.
 		if limit := r.config.Load().Log.SegmentBytes; len(b) > limit {
 			return &partlog.TooLarge{Bytes: len(b), Max: limit, Segment: true}
 		}

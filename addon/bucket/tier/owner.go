@@ -24,8 +24,8 @@ import (
 // ClaimConfig is the config of catalog.Topic that holds the cluster's term.Claim.
 const ClaimConfig = owntopic.ClaimKey
 
-// MayWrite reports whether a broker can write to the store. One of an earlier release does not say. It
-// counts as able, because it takes its turn by its ID alone.
+// MayWrite reports whether a broker can write to the store. One of Apache Kafka does not say, and counts as
+// able. Brokers that judged it otherwise would disagree about whose turn it is.
 func MayWrite(b *metadata.Broker) bool {
 	levels, says := b.Features[bucket.WriterFeature]
 	return !says || levels.Max > 0
@@ -35,8 +35,8 @@ func MayWrite(b *metadata.Broker) bool {
 const maxClaimSteps = 12
 
 var (
-	// ErrNoClaims is the error of Options.SwapClaim if the active controller is Apache Kafka or an earlier
-	// release. Until it is replaced, the cluster begins no new term.
+	// ErrNoClaims is the error of Options.SwapClaim if the active controller is Apache Kafka.
+	// Until it is replaced, the cluster begins no new term.
 	ErrNoClaims = errors.New("the active controller cannot record a claim to tiered storage: upgrade it")
 	// ErrCopiesElsewhere means that a store has neither an owner nor the newest of the cluster's copies.
 	ErrCopiesElsewhere = errors.New("the store lacks this cluster's copies")

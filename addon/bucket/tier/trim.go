@@ -13,7 +13,7 @@ const minMemoryMs = 2 * 60_000
 
 // trim forgets old deletions. On the partitions of the topic that this broker leads, it also deletes the
 // records before the first one that a replay still needs. Deleting only a prefix keeps every reader right,
-// including Kafka and earlier releases: they ignore an update of a segment that they do not know.
+// including Kafka: each ignores an update of a segment that it does not know.
 func (c *catalogReplay) trim(mayDelete bool) {
 	o := &c.service.o
 	nowMs := o.Clock.NowMs()

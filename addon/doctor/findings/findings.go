@@ -80,7 +80,7 @@ func (e *Evaluator) read(ctx context.Context) health.Cluster {
 	var reading sync.WaitGroup
 	for i, known := range c.Brokers {
 		reading.Go(func() {
-			// A broker of an earlier release refuses, and one that has just stopped is fenced soon.
+			// A broker that fails here has probably just stopped, and is fenced soon.
 			b, _ := health.ReadBroker(ctx, oneBroker{e.Brokers, metadata.BrokerID(known.ID)}, known.ID, health.Reading{Configs: true, Contacts: true, Directories: true})
 			b.Rack = known.Rack
 			c.Brokers[i] = b

@@ -37,7 +37,7 @@ func checks() []check {
 		{configs: contacts, run: checkVoterAddresses},
 		{configs: contacts, run: checkBootstrapServers},
 		{run: checkControllers},
-		{configs: slices.Concat(report.InstanceID.Names(), report.Version.Names()), run: checkReleases},
+		{configs: report.Version.Names(), run: checkReleases},
 		{configs: tiering, run: checkWriter},
 		{configs: tiering, run: checkObjects},
 		{configs: tiering, run: checkStore},

@@ -54,7 +54,7 @@ func TestCheck(t *testing.T) {
 			services: `[{"name":"queue-sweep","failingMs":60000},{"name":"quota-hosts","failingMs":1},{"name":"backup","failingMs":60000}]`,
 		}}}},
 		"[mixed-releases]": {HasController: true, Brokers: []Broker{
-			{Configs: map[string]string{instanceID: "a", version: "v2"}}, {Configs: map[string]string{instanceID: "b"}}, {},
+			{Configs: map[string]string{instanceID: "a", version: "v2"}}, {Configs: map[string]string{instanceID: "b", version: "v1"}}, {},
 		}},
 		"[damaged-records]": {HasController: true, Brokers: []Broker{
 			{Configs: map[string]string{scrubReport: `{"damaged":1,"firstDamaged":["t-0"]}`}}, {Configs: map[string]string{scrubReport: `{"damaged":0}`}},

@@ -8,8 +8,7 @@ import (
 	"sluice/protocol/ext/report"
 )
 
-// Node returns the broker's report, or nil if it is not Sluice, runs an earlier release, or could
-// not be read.
+// Node returns the broker's report, or nil if it is not Sluice or could not be read.
 func (b Broker) Node() *report.Node { return report.OfNode.In(b.Configs) }
 
 // Contacts is empty in the same cases, and if the Reading has left them out.

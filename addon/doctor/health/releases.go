@@ -15,8 +15,6 @@ func (b Broker) release() string {
 	switch {
 	case report.Version.In(b.Configs) != "":
 		return "Sluice " + report.Version.In(b.Configs)
-	case report.InstanceID.In(b.Configs) != "":
-		return "an earlier Sluice"
 	case len(b.Configs) > 0:
 		return "an unknown program, such as Apache Kafka,"
 	}

@@ -19,7 +19,7 @@ type RestartFailure struct {
 }
 
 // restartFailures finds nothing about a node without a report: it is down already, or runs Apache
-// Kafka or an earlier release. votes are the voters that keep up.
+// Kafka. votes are the voters that keep up.
 func restartFailures(query Query, reports []health.Broker, votes []int32) (failures []RestartFailure) {
 	for _, m := range (health.Cluster{Brokers: reports}).Members() {
 		if !query.stops(m.ID) {

@@ -94,7 +94,7 @@ func Check(ctx context.Context, cluster Cluster, query Query) (Verdict, error) {
 	}
 	reports, err := cluster.Reports(ctx, query.Nodes)
 	switch {
-	case health.IsDenied(err): // the rights that earlier releases asked for must remain enough
+	case health.IsDenied(err): // the other checks need fewer rights, and must still pass a stop
 		v.RestartUnchecked = true
 	case err != nil:
 		return Verdict{}, err

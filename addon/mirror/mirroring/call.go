@@ -143,7 +143,7 @@ func send(ctx context.Context, to noderpc.Sender, c call) error {
 	}
 	_, err = to.Call(ctx, noderpc.Mirror, payload)
 	if errors.Is(err, kerr.UnsupportedVersion) {
-		return kafkaerr.New(kerr.UnsupportedVersion, "a controller or broker runs an earlier release, so finish the upgrade")
+		return kafkaerr.New(kerr.UnsupportedVersion, "a controller or broker does not support mirrors, so finish the upgrade or the migration")
 	}
 	return err
 }

@@ -80,7 +80,7 @@ func TestACLs(t *testing.T) {
 		allow(kadm.NewACLs().Groups("q"), kadm.OpDescribeConfigs)
 		wantError(w, kerr.GroupAuthorizationFailed)(w.Queues.Describe(ctx, "q"))
 
-		// Even with CLUSTER_ACTION, a client cannot make the call that brokers of an earlier release make.
+		// Even with CLUSTER_ACTION, a client cannot reach a queue's calls through a tag of this request.
 		call := kmsg.NewPtrReadShareGroupStateSummaryRequest()
 		queuewire.Put(&call.UnknownTags, struct{}{})
 		response, err := call.RequestWith(ctx, w.Kafka.Broker(1))

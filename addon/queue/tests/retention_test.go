@@ -133,7 +133,7 @@ func TestRetention_AppliesAgainWithoutTheQueue(t *testing.T) {
 	}
 }
 
-// The controller may be of an earlier release, and the caller need not own the topic.
+// The controller may be of release 0.10, and the caller need not own the topic.
 func TestRetention_AQueueChangesNoConfigOfASharedTopic(t *testing.T) {
 	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {

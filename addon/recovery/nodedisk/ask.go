@@ -180,7 +180,7 @@ func (n Node) ask(ctx context.Context, id metadata.BrokerID, a address, q query)
 	err := n.call(ctx, id, a, func(ctx context.Context, to noderpc.Sender) error { return to.CallJSON(ctx, noderpc.Survey, q, &r) })
 	switch {
 	case errors.Is(err, kerr.UnsupportedVersion):
-		return nil, fmt.Errorf("%s is Kafka, an earlier release or a listener for clients", a.node(id))
+		return nil, fmt.Errorf("%s is Kafka or a listener for clients", a.node(id))
 	case err != nil:
 		return nil, err
 	case id != metadata.NoBroker && r.Node != id:

@@ -81,7 +81,6 @@ type Report struct {
 	// Kept has the indexes in query.Discarding of the logs whose records this node's history keeps.
 	Kept []int `json:"kept,omitempty"`
 
-	// Earlier releases send none of the following.
 	Broker bool `json:"broker,omitempty"`
 	Active bool `json:"active,omitempty"` // it is the active controller
 	// Voters are the directory IDs of the voters that a running node knows. A static voter's is zero.

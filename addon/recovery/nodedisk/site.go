@@ -265,7 +265,7 @@ func (s *Survey) describeReport(r *Report) plan.Node {
 		Diverged: r != s.own && diverged(s.own, r),
 	}
 	for _, v := range s.voters {
-		// Static voters have no directory ID, and the report of an earlier release has none.
+		// Static voters have no directory ID, and neither has a node that is not formatted.
 		if v.ID == n.ID && !v.DirectoryID.IsZero() && !r.DirectoryID.IsZero() {
 			n.Replaced = v.DirectoryID != r.DirectoryID
 		}

@@ -46,7 +46,7 @@ func (p Partition) overrides() map[string]string {
 }
 
 func (p Partition) checkSafe(ctx context.Context) error {
-	// Sluice shields the topic from retention, but a replica may be on Kafka or an earlier release.
+	// Sluice shields the topic from retention, but a replica may be on Kafka.
 	if p.Config().Topic(p.overrides()).CleanupPolicyDelete {
 		return catalog.Errorf(catalog.StoreFailed, "Retention could delete schemas from the topic %s. Run: sluice config set topic %[1]s cleanup.policy=compact", Topic)
 	}

@@ -25,7 +25,7 @@ func TestHandle_OfAnotherRecordAtTheOffset(t *testing.T) {
 		}
 		c.Equal(c.counts("q"), "1 1 0")
 
-		old.Holder = 7 // release 0.3 made no marks
+		old.Holder = 7 // a positive holder has no mark
 		c.do("DeleteMessage", "q", object{"ReceiptHandle": old.Encode("q")})
 		c.Equal(c.counts("q"), "0 1 0")
 	})

@@ -246,7 +246,7 @@ func TestServiceState_IsNotReadWithoutItsSeal(t *testing.T) {
 	})
 }
 
-func TestServiceState_IsNotSealedBesideAnEarlierBroker(t *testing.T) {
+func TestServiceState_IsNotSealedBesideKafka(t *testing.T) {
 	t.Parallel()
 	brokertest.Run(t, 2, func(w *brokertest.Cluster) {
 		active := w.ActiveController()
@@ -256,7 +256,7 @@ func TestServiceState_IsNotSealedBesideAnEarlierBroker(t *testing.T) {
 	})
 }
 
-func TestMoveTask_NamesAnEarlierBroker(t *testing.T) {
+func TestMoveTask_NamesABrokerOfKafka(t *testing.T) {
 	t.Parallel()
 	runSQS(t, 2, func(w *brokertest.Cluster, c sqsClient) {
 		c.fillDeadLetterQueue(1)
@@ -264,7 +264,7 @@ func TestMoveTask_NamesAnEarlierBroker(t *testing.T) {
 		w.Must(apitest.Register(w.Dial(active.ControllerAddress()), active.ClusterID(), 3))
 		w.Converge()
 		c.refused("AWS.SimpleQueueService.UnsupportedOperation", "StartMessageMoveTask", "", slowMove)
-		w.Contains(c.try("StartMessageMoveTask", "", slowMove).Message, "broker 3 runs an earlier release")
+		w.Contains(c.try("StartMessageMoveTask", "", slowMove).Message, "broker 3 cannot protect the topic")
 	})
 }
 

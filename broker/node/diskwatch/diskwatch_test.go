@@ -59,7 +59,7 @@ type world struct {
 	ids     []metadata.BrokerID
 	disk    disk
 	idle    []metadata.BrokerID // these have no work of their own
-	mute    bool                // no pulses, as with an earlier release
+	mute    bool                // no pulses, as with release 0.10
 	nowMs   int64
 }
 

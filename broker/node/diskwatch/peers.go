@@ -13,7 +13,7 @@ import (
 // maxPeers limits the nodes that a Watch knows of. Further ones do not count as good.
 const maxPeers = 4096
 
-// A Report travels with a pulse and with its reply, as JSON. That of an earlier release is empty, so
+// A Report travels with a pulse and with its reply, as JSON. That of release 0.10 is empty, so
 // such a node is never good.
 type Report struct {
 	Good     bool `json:"good,omitempty"`

@@ -117,7 +117,7 @@ func (c Contacts) try(ctx context.Context, contact *report.Contact) {
 		contact.Error, contact.Rejected = Shorten(unreachable.Err.Error()), rejected(unreachable.Err)
 	case errors.Is(err, context.DeadlineExceeded):
 		contact.Error = "no response within " + contactTimeout.String()
-	case err != nil: // Apache Kafka or an earlier release has responded
+	case err != nil: // Apache Kafka has responded
 	case contact.Origin == report.FromBrokers: // each broker reports for itself
 	case json.Unmarshal(response.Payload, &contact.Node) == nil && contact.Node != nil:
 		contact.AheadMs = contact.Node.NowMs - c.NowMs()

@@ -81,7 +81,7 @@ func (r *lagReader) askUnread(ctx context.Context, leader metadata.BrokerID, que
 			return r.Peers.Request(ctx, leader, call)
 		})
 		err := send.CallJSON(ctx, noderpc.Unread, queries, &timestampsMs)
-		// Kafka and earlier releases refuse the call, and must still be asked for their high watermarks.
+		// Kafka refuses the call, and must still be asked for its high watermarks.
 		if err != nil && !errors.Is(err, kerr.UnsupportedVersion) {
 			return err
 		}

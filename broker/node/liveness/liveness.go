@@ -215,8 +215,7 @@ func (d *Detector) Failed(e Envelope) {
 	}
 }
 
-// Unsupported records that a voter takes no pulses: it is Kafka, an earlier release, or has the
-// feature off.
+// Unsupported records that a voter takes no pulses: it is Kafka, or has the feature off.
 func (d *Detector) Unsupported(e Envelope, nowMs int64) {
 	if v := d.voter(e.To); v != nil {
 		*v = voter{id: v.id, skipMs: nowMs + unsupportedTimeouts*d.timeoutMs}

@@ -161,9 +161,9 @@ func (p Partition) Prepare(ctx context.Context) error {
 	if p.ID() != uuid.Zero {
 		return nil
 	}
-	// The controller refuses too, but that of an earlier release blames an unknown config.
+	// The controller refuses too, but that of Apache Kafka blames an unknown config.
 	if id, found := p.Image().BrokerWithout(owntopic.SealFeature); found && owntopic.Find(p.Topic).Sealed {
-		return kafkaerr.New(kerr.UnsupportedVersion, fmt.Sprintf("broker %d runs an earlier release: upgrade or unregister it", id))
+		return kafkaerr.New(kerr.UnsupportedVersion, fmt.Sprintf("broker %d cannot protect the topic %s: replace or unregister it", id, p.Topic))
 	}
 	if err := p.Creator.Ensure(ctx, p.Topic); err != nil {
 		return fmt.Errorf("creating it with offsets.topic.replication.factor replicas: %w", err)
@@ -187,7 +187,7 @@ func (p Partition) Append(ctx context.Context, head Head, batch record.Batch) (c
 		message := fmt.Sprintf("The change has %d bytes, more than max.message.bytes of the topic %s allows.", len(batch), p.Topic)
 		return false, Refusal{kafkaerr.New(kerr.MessageTooLarge, message)}
 	case errors.Is(err, kerr.UnsupportedVersion):
-		return false, Refusal{fmt.Errorf("its leader, broker %d, is Apache Kafka or an older Sluice", head.Leader)}
+		return false, Refusal{fmt.Errorf("its leader, broker %d, is Apache Kafka", head.Leader)}
 	}
 	return result.Contended, err
 }

@@ -11,7 +11,7 @@ import (
 
 // An offset does not identify a record: after a restore, another may have it. The low half of a
 // negative Lease.Holder is therefore a mark of the record, which the receiver adds. The high half is
-// random. A holder of release 0.3 is not negative, and all of it is random.
+// random. A holder that is not negative has no mark.
 
 const markBits = math.MaxUint32
 

@@ -2,7 +2,7 @@
 // record of it (docs/develop/decisions/0026-ids-are-never-reused-after-a-loss.md).
 //
 // The IDs are divided into epochs, and every loss begins the next. The metadata's next producer ID says
-// which is current, so a state, a snapshot and an earlier release all carry the epoch without knowing it.
+// which is current, so a state and a snapshot both carry the epoch without knowing it.
 //
 // An epoch begins at each of these events. It follows the highest producer ID in what the parentheses
 // name.

@@ -101,7 +101,7 @@ type Spec struct {
 	ExcludeGroups []string `json:"excludeGroups,omitempty"`
 	// FollowPurges may be empty.
 	FollowPurges Purges `json:"followPurges,omitempty"`
-	// Stage is no Goal, because a supervisor of an earlier release would apply that to the whole mirror.
+	// Stage is no Goal, because that applies to the whole mirror.
 	Stage *Stage `json:"stage,omitempty"`
 	// LiftFences lets the planned stop that is waiting delete the recent DENYs that look like fences of the
 	// source. Each stop overwrites it, so that it covers no later one.

@@ -22,7 +22,7 @@ type Contact struct {
 	Error     string `json:"error,omitempty"`
 	// Rejected means that the address accepted the connection, and TLS or the login failed.
 	Rejected bool `json:"rejected,omitempty"`
-	// Node is nil after an error, and if the other node runs Apache Kafka or an earlier release.
+	// Node is nil after an error, and if the other node runs Apache Kafka.
 	Node    *Node `json:"node,omitempty"`
 	AheadMs int64 `json:"aheadMs,omitempty"` // of Node's clock, from the broker's
 }

@@ -22,7 +22,7 @@ import (
 	"strconv"
 )
 
-// ErrAbsent means that a node has not given a report: it runs Apache Kafka or an earlier release, it is
+// ErrAbsent means that a node has not given a report: it runs Apache Kafka or a release without it, it is
 // still starting, or the client has not asked or may not.
 var ErrAbsent = errors.New("the node has no such report")
 

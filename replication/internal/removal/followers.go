@@ -10,8 +10,7 @@ import (
 )
 
 // StartOver is the diverging epoch with which a leader tells a follower to discard its log. No log
-// has that epoch, so Kafka's followers and those of earlier releases obey too: they truncate to the
-// end offset.
+// has that epoch, so Kafka's followers obey too: they truncate to the end offset.
 var StartOver = partition.EpochEnd{LeaderEpoch: math.MaxInt32, EndOffset: 0}
 
 // Followers is what a leader knows about the followers that are behind its compaction. The zero value

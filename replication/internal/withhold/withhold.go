@@ -46,7 +46,7 @@ type Peer struct {
 	Online   bool               // its directory is online, and it has not declined to lead
 	Reported bool               // it has fetched in this leader epoch and broker epoch, so Log is valid
 	Log      partition.Position // its log up to the first gap that it has not accepted
-	History  *losswire.History  // of Log; nil if the peer runs Kafka or an earlier release
+	History  *losswire.History  // of Log; nil if the peer runs Kafka or release 0.10
 }
 
 // eligible reports whether the controller could elect the peer now.

@@ -131,7 +131,7 @@ func (f *Flags) Of(ctx context.Context, target connect.Target, seed string) (*Cl
 	}
 	id, reported := report.InstanceID.In(facts), report.AdminAddress.In(facts)
 	if id == "" {
-		return nil, fmt.Errorf("%s does not report an admin port: it is not Sluice, is an older release, or denies DescribeConfigs; use --admin HOST:PORT alone", seed)
+		return nil, fmt.Errorf("%s does not report an admin port: it is not Sluice, or denies DescribeConfigs; use --admin HOST:PORT alone", seed)
 	}
 	_, port, err := net.SplitHostPort(reported)
 	if err != nil {
