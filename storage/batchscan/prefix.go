@@ -24,7 +24,8 @@ type Prefix struct {
 // Prefix begins at position, with no batch below minOffset. The result is valid until the next call of
 // a method of s.
 func (s *Scanner) Prefix(file io.ReaderAt, position, size, minOffset int64) *Prefix {
-	s.prefix = Prefix{reader: s.reader(Input{File: file, Size: size}, size), end: position, nextOffset: minOffset, copied: s.prefix.copied}
+	r := s.reader(Input{File: file, Size: size}, size, prefixBufferBytes)
+	s.prefix = Prefix{reader: r, end: position, nextOffset: minOffset, copied: s.prefix.copied}
 	return &s.prefix
 }
 

@@ -49,16 +49,27 @@ func TestPrefix_TellsAGapFromAWrongBaseOffset(t *testing.T) {
 
 func TestPrefix_ReturnsAControlBatchWhole(t *testing.T) {
 	const controlBit = 0x20
-	for valueBytes, accepted := range map[int]bool{10: true, 2 * bufferBytes: true, MaxControlBytes: false} {
+	before := build(t, 100, make([]byte, prefixBufferBytes/2)) // so that a large one lies across the buffer's end
+	for valueBytes, accepted := range map[int]bool{10: true, MaxControlBytes * 3 / 4: true, MaxControlBytes: false} {
 		control := build(t, 110, bytes.Repeat([]byte{7}, valueBytes))
 		control[attributesAt+1] |= controlBit
 		setCRC(control)
-		p := prefixOf(slices.Concat(control, build(t, 112, make([]byte, bufferBytes))))
+		p := prefixOf(slices.Concat(before, control, build(t, 112, make([]byte, prefixBufferBytes))))
+		p.Next()
 		b, _ := p.Next()
 		p.Displaced() // which reads on
 		if accepted && !bytes.Equal(b, control) || !accepted && b != nil {
 			t.Errorf("a value of %d bytes: got %d bytes", valueBytes, len(b))
 		}
+	}
+}
+
+func TestPrefix_KeepsABatchThatEndsWithTheBuffer(t *testing.T) {
+	first := build(t, 110, make([]byte, prefixBufferBytes-100))
+	p := prefixOf(slices.Concat(first, build(t, 112, make([]byte, 100))))
+	b, _ := p.Next()
+	if p.Displaced() || b.BaseOffset() != 110 {
+		t.Errorf("the batch now has offset %d", b.BaseOffset())
 	}
 }
 

@@ -11,6 +11,8 @@ import (
 
 const (
 	bufferBytes = 128 << 10 // stays in the processor's cache between the read and the checksum
+	// prefixBufferBytes is larger, because recovery reads whole files and so gains more from fewer system calls.
+	prefixBufferBytes = 1 << 20
 
 	// Positions in a batch header; package record draws the layout.
 	lengthAt     = 8
@@ -37,7 +39,7 @@ type reader struct {
 // view returns at least n bytes from position on. They are valid until the next call.
 func (r *reader) view(position, n int64) []byte {
 	if position < r.start || position+n > r.start+int64(len(r.buffer)) {
-		r.start, r.buffer = position, r.buffer[:min(bufferBytes, r.Size-position, max(n, r.aheadTo-position))]
+		r.start, r.buffer = position, r.buffer[:min(int64(cap(r.buffer)), r.Size-position, max(n, r.aheadTo-position))]
 		if read, err := r.File.ReadAt(r.buffer, position); read < len(r.buffer) {
 			if err == nil || errors.Is(err, io.EOF) { // a caller could take io.EOF for a regular end
 				err = io.ErrUnexpectedEOF

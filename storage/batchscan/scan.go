@@ -121,16 +121,16 @@ func (s *Scanner) Intact(in Input, until int64) (last Batch, reason string, err 
 }
 
 // reader returns one that verifies the batches before the position until.
-func (s *Scanner) reader(in Input, until int64) reader {
-	if s.buffer == nil {
-		s.buffer = make([]byte, bufferBytes)
+func (s *Scanner) reader(in Input, until int64, readBytes int) reader {
+	if len(s.buffer) < readBytes {
+		s.buffer = make([]byte, readBytes)
 	}
-	return reader{Input: in, buffer: s.buffer[:0], wanted: until, aheadTo: until + record.HeaderBytes}
+	return reader{Input: in, buffer: s.buffer[:0:readBytes], wanted: until, aheadTo: until + record.HeaderBytes}
 }
 
 func (s *Scanner) begin(in Input, until int64, visit func(Batch) bool) walk {
 	return walk{
-		reader: s.reader(in, until), visit: visit,
+		reader: s.reader(in, until, bufferBytes), visit: visit,
 		last: Batch{EndPosition: in.Position, NextOffset: in.FirstOffset, Epoch: in.EpochBefore},
 	}
 }

@@ -25,7 +25,7 @@ func (t Tail) Partial() bool { return !t.Complete && t.NextHeader < 0 }
 // Tail examines a log file whose batch at position is invalid. nextOffset is the offset after the
 // last valid batch. It fails only if the file cannot be read.
 func (s *Scanner) Tail(file io.ReaderAt, position, size, nextOffset int64) (Tail, error) {
-	r := s.reader(Input{File: file, Size: size}, size)
+	r := s.reader(Input{File: file, Size: size}, size, bufferBytes)
 	invalid, _, _ := r.headerAt(position)
 	t := Tail{
 		Complete:   position+record.HeaderBytes <= invalid.EndPosition && invalid.EndPosition <= size,

@@ -2,11 +2,15 @@ package segment
 
 import (
 	"io"
+	"sync"
 
 	"sluice/protocol/record"
 	"sluice/storage/batchscan"
 	"sluice/storage/vfs"
 )
+
+// recoverers have larger buffers than the verifiers, which the reads of clients keep in memory.
+var recoverers = sync.Pool{New: func() any { return new(batchscan.Scanner) }}
 
 // Recover validates every batch, truncates at the first torn, corrupt or out-of-order one, and
 // returns the bytes removed. It rebuilds the offset and time indexes and empties the transaction
@@ -72,8 +76,8 @@ func (s *Segment) RecoverActive(indexIntervalBytes int, visit func(header record
 // reindex indexes and visits the batches up to the first invalid one. It returns the position and the
 // offset at which they end.
 func (s *Segment) reindex(f vfs.File, size int64, indexIntervalBytes int, visit func(header record.Batch) error) (end, nextOffset int64, err error) {
-	scanner := verifiers.Get().(*batchscan.Scanner)
-	defer verifiers.Put(scanner)
+	scanner := recoverers.Get().(*batchscan.Scanner)
+	defer recoverers.Put(scanner)
 	nextOffset = s.baseOffset
 	valid := scanner.Prefix(f, 0, size, nextOffset)
 	for {
@@ -116,8 +120,8 @@ func (s *Segment) Visit(offset int64, f func(header record.Batch) (bool, error))
 // match and the offsets ascend from minOffset. It returns the position where it stopped, which is
 // size for an intact file. visit receives at least the batch header.
 func ScanValid(f io.ReaderAt, position, size, minOffset int64, visit func(header record.Batch, at Location) error) (int64, error) {
-	scanner := verifiers.Get().(*batchscan.Scanner)
-	defer verifiers.Put(scanner)
+	scanner := recoverers.Get().(*batchscan.Scanner)
+	defer recoverers.Put(scanner)
 	valid := scanner.Prefix(f, position, size, minOffset)
 	for {
 		b, at := valid.Next()
