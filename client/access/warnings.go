@@ -40,11 +40,27 @@ func brokersWhere(ctx context.Context, cl *kgo.Client, test func(configs map[str
 	return found
 }
 
-// nodesLogInAs reports whether a live broker says that it logs in to other nodes as the user. Kafka has
-// no such report.
-func nodesLogInAs(ctx context.Context, cl *kgo.Client, user string) bool {
-	uses := func(configs map[string]string) bool { return slices.Contains(report.OfSCRAMLogins.In(configs), user) }
-	return len(brokersWhere(ctx, cl, uses, report.OfSCRAMLogins.Name())) > 0
+// NodeLogins knows as which users the brokers log in to other nodes. Kafka has no such report. The zero value
+// is ready, and not safe for concurrent use.
+type NodeLogins struct {
+	users []string
+	// complete means that every broker has responded, so the next user costs no request.
+	complete bool
+}
+
+func (n *NodeLogins) has(ctx context.Context, cl *kgo.Client, user string) bool {
+	if !n.complete {
+		asked := 0
+		silent := brokersWhere(ctx, cl, func(configs map[string]string) bool {
+			asked++
+			n.users = append(n.users, report.OfSCRAMLogins.In(configs)...)
+			return configs == nil
+		}, report.OfSCRAMLogins.Name())
+		n.complete = asked > 0 && len(silent) == 0
+		slices.Sort(n.users)
+		n.users = slices.Compact(n.users)
+	}
+	return slices.Contains(n.users, user)
 }
 
 // CheckGroupDenials fails if new ACLs have a DENY for a group, and a broker says that it gives no login
@@ -69,7 +85,12 @@ const rotationAdvice = "move the nodes to a second user, as in docs/operate/auth
 // NodeLoginWarning returns what to tell the operator before a change of a user's password, or its deletion.
 // It is empty unless the brokers log in as that user.
 func NodeLoginWarning(ctx context.Context, cl *kgo.Client, user string) string {
-	if !nodesLogInAs(ctx, cl, user) {
+	return new(NodeLogins).Warning(ctx, cl, user)
+}
+
+// Warning is NodeLoginWarning for a caller with many users.
+func (n *NodeLogins) Warning(ctx context.Context, cl *kgo.Client, user string) string {
+	if !n.has(ctx, cl, user) {
 		return ""
 	}
 	return fmt.Sprintf("the brokers log in to each other as user %s, so writes fail at once without that user, and with another password "+
@@ -79,7 +100,7 @@ func NodeLoginWarning(ctx context.Context, cl *kgo.Client, user string) string {
 // CheckDeletion fails if the brokers log in as the user. Its deletion would end their sessions, perhaps
 // also those that are needed to create it again.
 func CheckDeletion(ctx context.Context, cl *kgo.Client, user string) error {
-	if nodesLogInAs(ctx, cl, user) {
+	if new(NodeLogins).has(ctx, cl, user) {
 		return fmt.Errorf("the brokers log in to each other as user %s, and writes would fail without it: first %s", user, rotationAdvice)
 	}
 	return nil

@@ -26,6 +26,7 @@ type batches struct {
 	quotas                     client.Results[[]access.Quota]      // by entity
 	acls                       client.Results[aclSet]              // by principal
 	validations                validations
+	nodeLogins                 access.NodeLogins
 	// settings has the registry's scopes with a config or a mode, and latest the latest version of its subjects.
 	settings map[string]bool
 	latest   map[string]schemas.Stored

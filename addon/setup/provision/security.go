@@ -54,7 +54,7 @@ func (p *planner) user(ctx context.Context, u setup.User) error {
 // follows the new credentials, since a user without any loses its connections and tokens.
 func (p *planner) otherMechanisms(ctx context.Context, u setup.User, others []access.Credential) error {
 	for _, other := range others {
-		if access.NodeLoginWarning(ctx, p.Kafka, u.Name) != "" {
+		if p.known.nodeLogins.Warning(ctx, p.Kafka, u.Name) != "" {
 			return p.refuse(u.Place, "user %s keeps %s, because the brokers log in to each other as that user", u.Name, other.Mechanism)
 		}
 		p.add(u.Place, Step{Action: "update", Kind: "user", Name: u.Name, Detail: "no login by " + other.Mechanism.String()}, func(ctx context.Context, c *connection) error {
@@ -81,7 +81,7 @@ func (p *planner) password(ctx context.Context, u setup.User, wanted []access.Cr
 	if exists {
 		step.Action, step.Detail = "update", "the password for "+strings.Join(mechanismsOf(u), " and ")
 		step.Unverified = complete && tested.err != nil
-		switch warning := access.NodeLoginWarning(ctx, p.Kafka, u.Name); {
+		switch warning := p.known.nodeLogins.Warning(ctx, p.Kafka, u.Name); {
 		case warning == "":
 		case p.SetPasswords || tested.matches:
 			p.note(u.Place, "%s", warning)
