@@ -311,7 +311,8 @@ func (w *provisioned) observeQueue() string {
 		}
 		w.Must(w.Kafka.ProduceSync(ctx, r).FirstErr())
 	}
-	worker := w.Worker("q", topics[0], kgo.FetchMaxWait(time.Second))
+	// A FIFO queue would prolong the locks of a large fetch by the pace of its worker, which varies.
+	worker := w.Worker("q", topics[0], kgo.FetchMaxWait(time.Second), kgo.ShareMaxRecords(10))
 	w.Poll(worker) // it joins
 	send("fails", "a.eu", "x", "y")
 	send("follows", "a.eu", "x", "y", "dedup-id")

@@ -246,8 +246,9 @@ func TestKeepFinished_DeletesOldRecordsThatNoQueueNeeds(t *testing.T) {
 		w.Send("t", "0")
 		advance(time.Second) // starts a segment
 		w.Send("t", "1 delay-ms=999999999", "2")
-		worker := w.Worker("t", "t")
-		w.Take(worker, "0 2", kgo.AckAccept)
+		worker := w.Worker("t", "t", kgo.ShareMaxRecords(1), kgo.ShareMaxRecordsStrict()) // a poll may end with a segment
+		w.Take(worker, "0", kgo.AckAccept)
+		w.Take(worker, "2", kgo.AckAccept)
 		worker.Close()
 		advance(50 * time.Minute)
 		wantLogStart(w, "0")
