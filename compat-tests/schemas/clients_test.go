@@ -196,7 +196,7 @@ func (s site) overHex(driver ...string) client {
 func TestClients(t *testing.T) {
 	python := sluicetest.InstallPython(t, "out/confluent", confluentPython, grpcTools)
 	pythonTools := func(t *testing.T) string {
-		return sluicetest.InstallPython(t, "out/python", confluentPython, "kaskade==5.1.0", "chdb-core==26.11.1")
+		return sluicetest.InstallPython(t, "drivers/kaskade/out", confluentPython, "kaskade==5.1.0", "chdb-core==26.11.1")
 	}
 
 	// Some of these packages hold cloud SDKs. In a namespace they can reach nothing but the broker.

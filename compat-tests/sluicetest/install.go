@@ -65,9 +65,10 @@ cmp -s "$source" "$out/$class.java" || { javac -nowarn -Xlint:none -cp "$out/*:$
 }
 
 // InstallPython makes a Python with these packages in a folder, relative to the test's, and returns its path.
+// A .python-version above that folder chooses the release.
 func InstallPython(t testing.TB, out string, packages ...string) string {
 	t.Helper()
-	const script = `set -e; out=$1; shift; [ -f "$out/.done" ] || { python3 -m venv "$out"; "$out/bin/pip" install -q --disable-pip-version-check "$@"; touch "$out/.done"; }`
+	const script = `set -e; out=$1; shift; [ -f "$out/.done" ] || { mkdir -p "$out"; cd "$out"; python3 -m venv .; "$out/bin/pip" install -q --disable-pip-version-check "$@"; touch "$out/.done"; }`
 	absolute, err := filepath.Abs(out)
 	if err != nil {
 		t.Fatal(err)
