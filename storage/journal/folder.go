@@ -55,10 +55,7 @@ func (s *Syncer) Begin() error {
 		return err
 	}
 	for _, name := range []string{Guard, Witness} {
-		if err := s.o.FS.MkdirAll(path.Join(s.o.Dir, name), 0o755); err != nil {
-			return err
-		}
-		if err := s.touch(path.Join(s.o.Dir, name, "keep")); err != nil { // many copy tools leave out an empty directory
+		if err := createSign(s.o.FS, path.Join(s.o.Dir, name)); err != nil {
 			return err
 		}
 	}
@@ -67,6 +64,34 @@ func (s *Syncer) Begin() error {
 	}
 	s.folded = true
 	return nil
+}
+
+// createSign creates the guard or the witness.
+func createSign(fsys vfs.FS, dir string) error {
+	if err := fsys.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	return touch(fsys, path.Join(dir, "keep")) // many copy tools leave out an empty directory
+}
+
+// restoreGuard adopts a journal whose last run was one of release 0.10. That release has renamed the guard,
+// and has left the epoch of an earlier run, by which the disk would pass for an old copy.
+func restoreGuard(fsys vfs.FS, dir string, entries []fs.DirEntry) error {
+	for _, e := range entries {
+		if strings.HasPrefix(e.Name(), epochPrefix) {
+			if err := fsys.Remove(path.Join(dir, Folder, e.Name())); err != nil {
+				return err
+			}
+		}
+	}
+	if err := fsys.SyncDir(path.Join(dir, Folder)); err != nil {
+		return err
+	}
+	err := createSign(fsys, path.Join(dir, Guard))
+	if vfs.OutOfSpace(err) { // a full disk must still start
+		return nil
+	}
+	return errors.Join(err, fsys.SyncDir(dir))
 }
 
 // SetBrokerEpoch durably records which run the folder belongs to, or has Begin do so. After a crash,
@@ -87,7 +112,7 @@ func (s *Syncer) writeEpoch() (err error) {
 	case s.epoch == nil:
 		return nil
 	case s.storedEpoch == nil:
-		err = s.touch(epochName(s.o.Dir, *s.epoch))
+		err = touch(s.o.FS, epochName(s.o.Dir, *s.epoch))
 	case *s.storedEpoch != *s.epoch:
 		err = s.o.FS.Rename(epochName(s.o.Dir, *s.storedEpoch), epochName(s.o.Dir, *s.epoch))
 	}
@@ -161,15 +186,15 @@ func (s *Syncer) writeMarks(topics []uuid.UUID) error {
 		return nil
 	}
 	for _, id := range topics {
-		if err := s.touch(s.markName(id)); err != nil {
+		if err := touch(s.o.FS, s.markName(id)); err != nil {
 			return err
 		}
 	}
 	return s.o.FS.SyncDir(path.Join(s.o.Dir, Folder))
 }
 
-func (s *Syncer) touch(name string) error {
-	f, err := s.o.FS.OpenFile(name, os.O_WRONLY|os.O_CREATE, 0o644)
+func touch(fsys vfs.FS, name string) error {
+	f, err := fsys.OpenFile(name, os.O_WRONLY|os.O_CREATE, 0o644)
 	if err != nil {
 		return err
 	}

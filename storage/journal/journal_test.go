@@ -273,6 +273,31 @@ func TestBrokerEpoch(t *testing.T) {
 	expect("in the run after that", 11)
 }
 
+// Release 0.10 renames the guard, and leaves the epoch's file as it is.
+func TestBrokerEpoch_IsNotThatOfARunBeforeTheLast(t *testing.T) {
+	n, mem, _ := written("a1")
+	must(n.syncer.SetBrokerEpoch(7))
+	mem = mem.CrashClone(vfs.CrashConfig{ProcessOnly: true})
+	must(mem.RemoveAll(path.Join(dataDir, journal.Guard)))
+	full := errorfs.FailWhen(func(op errorfs.Op, _ string) bool { return op == errorfs.OpCreate }, syscall.ENOSPC)
+	if _, err := journal.Replay(errorfs.Wrap(mem.CrashClone(vfs.CrashConfig{ProcessOnly: true}), full), dataDir, true); err != nil {
+		t.Errorf("on a full disk: %v", err)
+	}
+	n = start(mem)
+	for _, found := range []journal.Found{n.dir.Journal(), start(mem.CrashClone(powerFailure)).dir.Journal()} {
+		if !found.Synced || found.BrokerEpoch != nil {
+			t.Errorf("found %+v", found)
+		}
+	}
+	must(n.syncer.SetBrokerEpoch(9))
+	n.acknowledge("a", "a2")
+	n = start(mem.CrashClone(powerFailure))
+	if got := n.dir.Journal().BrokerEpoch; got == nil || *got != 9 {
+		t.Errorf("the next crash leaves the epoch %v, want 9", got)
+	}
+	expectLog(t, n, "a", "[0=a1 1=a2]")
+}
+
 // After a kill the segments are complete, so a replay needs no space.
 func TestReplay_OnAFullDisk(t *testing.T) {
 	_, mem, _ := written("a1")

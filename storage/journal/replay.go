@@ -73,7 +73,11 @@ func Replay(fsys vfs.FS, dir string, inOrder bool) (found Found, err error) {
 		return found, fsys.SyncDir(dir)
 	}
 	found.Synced, found.Unsynced = true, marksIn(entries)
-	found.BrokerEpoch, err = takeEpoch(fsys, dir, entries)
+	if _, err = fsys.Stat(path.Join(dir, Guard)); err == nil {
+		found.BrokerEpoch, err = takeEpoch(fsys, dir, entries)
+	} else if errors.Is(err, fs.ErrNotExist) {
+		err = restoreGuard(fsys, dir, entries)
+	}
 	if err != nil {
 		return Found{}, err
 	}
