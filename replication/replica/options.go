@@ -130,6 +130,8 @@ type Options struct {
 	Producers *partlog.ProducerBudget
 	// InOrder opens and closes logs sequentially, for deterministic tests.
 	InOrder bool
+	// BuffersSmallLogs lets a log of any size buffer its appends, because those of a simulation stay small.
+	BuffersSmallLogs bool
 }
 
 // Opening is the progress of opening logs at start-up.

@@ -49,8 +49,8 @@ func TestBusyLog_LosesNothingInAKillAndReachesItsFileWithinASecond(t *testing.T)
 	}
 	w.set.janitor.reclaimSpace()
 	var want []string
-	for i := range 20 {
-		want = append(want, fmt.Sprint(i))
+	for i := range 40 {
+		want = append(want, fmt.Sprintf("%1000d", i))
 		w.append(r, want[i])
 	}
 	if w.set.janitor.reclaimSpace(); unwritten() == 0 {

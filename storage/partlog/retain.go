@@ -52,8 +52,14 @@ func (l *Log) shrinkLocked(nowMs, highWatermark int64, full bool) (deleted int, 
 	if err := l.removePendingLocked(l.nowMs); err != nil {
 		return deleted, l.failed("remove deleted segments", err)
 	}
-	if full || l.Stopped() != nil { // indexes need space
+	if l.Stopped() != nil {
 		return deleted, nil //nolint:nilerr // the deletion succeeded; Stopped reports the earlier failure
+	}
+	if full { // indexes need space, and the other logs need what this one has preallocated
+		if err := l.last().ReleaseReserved(); err != nil && !vfs.OutOfSpace(err) {
+			return deleted, l.failed("release preallocated space", err)
+		}
+		return deleted, nil
 	}
 	if err := l.maintainIndexesLocked(); err != nil {
 		return deleted, l.failed("write indexes", err)

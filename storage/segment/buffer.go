@@ -29,13 +29,16 @@ type Buffers struct {
 	// BusyAppends is the number of small appends between two calls of EndPeriod from which a segment
 	// uses a buffer. A quiet one would gain nothing, and other programs should see its records at once.
 	BusyAppends int32
+	// FromBytes is the size from which a segment uses a buffer. A smaller one would reserve many times its
+	// size, and a start after a crash would have to truncate each.
+	FromBytes int64
 
 	free sync.Pool
 }
 
 // NewBuffers returns those of a broker.
 func NewBuffers(pool *memory.Pool) *Buffers {
-	return &Buffers{Memory: pool, Bytes: 32 << 10, BusyAppends: 8}
+	return &Buffers{Memory: pool, Bytes: 32 << 10, BusyAppends: 8, FromBytes: 16 << 10}
 }
 
 // get returns nil if the memory is short.
@@ -67,9 +70,12 @@ type buffer struct {
 
 const allWritten = math.MaxInt64
 
-// wants counts an append, and reports whether it is worth buffering.
-func (b *buffer) wants(bytes int) bool {
-	return b.source != nil && bytes < b.source.Bytes/4 && b.appends.Add(1) > b.source.BusyAppends
+// serves reports whether a segment of that size may use the buffer.
+func (b *buffer) serves(size int64) bool { return b.source != nil && size >= b.source.FromBytes }
+
+// wants counts an append to a segment of that size, and reports whether it is worth buffering.
+func (b *buffer) wants(bytes int, size int64) bool {
+	return b.serves(size) && bytes < b.source.Bytes/4 && b.appends.Add(1) > b.source.BusyAppends
 }
 
 // add reports whether it has taken the bytes that follow a position of f.

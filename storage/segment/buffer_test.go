@@ -17,6 +17,7 @@ import (
 type busySegment struct {
 	*Segment
 	t    *testing.T
+	mem  *vfs.Mem
 	disk *errorfs.FS
 	pool *memory.Pool
 	want []byte
@@ -28,7 +29,7 @@ func newBusySegment(t *testing.T, rules vfs.Rules) *busySegment {
 	if err := mem.MkdirAll("/t-0", 0o755); err != nil {
 		t.Fatal(err)
 	}
-	s := &busySegment{t: t, disk: errorfs.Wrap(mem, nil), pool: memory.NewPool(2000)}
+	s := &busySegment{t: t, mem: mem, disk: errorfs.Wrap(mem, nil), pool: memory.NewPool(2000)}
 	buffers := &Buffers{Memory: s.pool, Bytes: 2000, BusyAppends: 2}
 	s.Segment = New(Options{FS: s.disk, Dir: "/t-0", Handles: NewHandles(4), Buffers: buffers})
 	return s
@@ -156,5 +157,29 @@ func TestBuffer_ReadsSeeEveryAppend(t *testing.T) {
 		if !bytes.Equal(got, s.want[from:from+len(got)]) {
 			t.Fatalf("step %d: the %d bytes at %d differ", step, len(got), from)
 		}
+	}
+}
+
+func TestBuffer_LeavesANearlyFullDiskToTheRecords(t *testing.T) {
+	for free, wantSpare := range map[int64]int64{16 << 20: 0, 64 << 20: 64 << 10, 1 << 30: bufferedSpare} {
+		s := newBusySegment(t, reserving)
+		s.mem.SetFreeBytes(free + 4096) // the first appends take a page
+		s.add(3, 10)
+		if spare := max(s.reservation.granted-s.Size(), 0); spare != wantSpare || (s.unwritten() > 0) != (spare > 0) {
+			t.Errorf("with %d bytes free, %d are reserved and %d buffered", free, spare, s.unwritten())
+		}
+	}
+}
+
+func TestBuffer_IsNotUsedByASmallSegment(t *testing.T) {
+	s := newBusySegment(t, reserving)
+	s.buffer.source.FromBytes = 1000
+	for s.Size() < 1000 {
+		if s.add(1, 10); s.unwritten() > 0 || s.reservation.held {
+			t.Fatalf("a segment of %d bytes has a buffer", s.Size())
+		}
+	}
+	if s.add(3, 10); s.unwritten() == 0 {
+		t.Errorf("a segment of %d bytes has none", s.Size())
 	}
 }

@@ -156,7 +156,7 @@ func (s *Segment) LoadEnd(indexIntervalBytes int) (rest int64, err error) {
 		}
 	}
 	s.lastIndexed = start.position
-	s.reservation = s.reservation.found(s.size.Load())
+	s.reservation = s.reservation.found(s.size.Load(), false)
 	s.recent.Store(new(recentBatches))
 	next, position, err := s.walk(start.position, indexIntervalBytes)
 	if err != nil {

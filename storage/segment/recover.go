@@ -54,7 +54,7 @@ func (s *Segment) RecoverActive(indexIntervalBytes int, visit func(header record
 	}
 	s.size.Store(end)
 	s.nextOffset.Store(nextOffset)
-	s.reservation = s.reservation.found(size)
+	s.reservation = s.reservation.found(size, s.buffer.serves(size))
 	if cut = size - end; cut > 0 {
 		if err := beforeCut(f, end, size); err != nil {
 			return 0, err
@@ -68,7 +68,7 @@ func (s *Segment) RecoverActive(indexIntervalBytes int, visit func(header record
 	}
 	s.suspect.Store(false)
 	if !s.offsets.written && !s.times.written {
-		return cut, s.releaseReserved()
+		return cut, s.ReleaseReserved()
 	}
 	return cut, s.Finish()
 }

@@ -9,6 +9,10 @@ const (
 	maxReserveBytes = 16 << 20
 	reservePart     = 4
 	bufferedSpare   = 128 << 10
+	// A step takes at most this fraction of the free space, and ends below leastSpare. Otherwise the steps
+	// of many logs would fill a disk on which their records fit.
+	freePart   = 1024
+	leastSpare = 32 << 10
 )
 
 // reservation tracks the space preallocated past a log file's end. The writer owns it.
@@ -19,8 +23,9 @@ type reservation struct {
 	held    bool  // there may be space to release
 }
 
-// ahead preallocates, if due, before length bytes are appended at end. It reports whether they have space.
-func (r *reservation) ahead(f vfs.File, end, length int64, buffered bool) bool {
+// reserveAhead preallocates, if due, before length bytes are appended at end. It reports whether they have space.
+func (s *Segment) reserveAhead(f vfs.File, end, length int64, buffered bool) bool {
+	r := &s.reservation
 	spare := r.least
 	if buffered {
 		spare = max(spare, bufferedSpare)
@@ -29,8 +34,15 @@ func (r *reservation) ahead(f vfs.File, end, length int64, buffered bool) bool {
 		spare = max(spare, min(end/reservePart, maxReserveBytes))
 	}
 	if spare > 0 && end+length+r.least/2 > r.to {
+		if _, free, err := s.fs.Usage(s.dir); err == nil && free >= 0 {
+			spare = max(r.least, min(spare, free/freePart))
+		}
+		worthwhile := r.least > 0 || spare >= leastSpare
 		to := end + length + spare
-		reserved := f.Reserve(end, to-end)
+		reserved := worthwhile && f.Reserve(end, to-end)
+		if !worthwhile {
+			to = end + length + leastSpare // or each append would ask for the free space
+		}
 		if reserved {
 			r.held, r.granted = true, to
 		}
@@ -48,13 +60,13 @@ func (s *Segment) truncate(f vfs.File, size int64) error {
 }
 
 // found returns the reservation to assume for an existing file, which a killed process may not have
-// released.
-func (r reservation) found(size int64) reservation {
-	return reservation{least: r.least, held: size >= reserveFrom}
+// released. buffered means that the process may have reserved space for a buffer.
+func (r reservation) found(size int64, buffered bool) reservation {
+	return reservation{least: r.least, held: size >= reserveFrom || buffered}
 }
 
-// releaseReserved releases unused preallocated space, unless SpareBytes is set.
-func (s *Segment) releaseReserved() error {
+// ReleaseReserved releases unused preallocated space, unless SpareBytes is set.
+func (s *Segment) ReleaseReserved() error {
 	if !s.reservation.held || s.reservation.least > 0 {
 		return nil
 	}

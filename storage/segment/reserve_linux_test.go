@@ -1,6 +1,7 @@
 package segment
 
 import (
+	"errors"
 	"path/filepath"
 	"syscall"
 	"testing"
@@ -121,4 +122,30 @@ func TestSegment_ReservesSpareBytes(t *testing.T) {
 		t.Errorf("%d bytes of room after a restart", room())
 	}
 	s.Close()
+}
+
+func TestRecover_ReleasesTheSpaceOfASmallBusyLog(t *testing.T) {
+	dir := t.TempDir()
+	options := Options{FS: vfs.OS(), Dir: filepath.ToSlash(dir), Handles: NewHandles(10), Buffers: &Buffers{Bytes: 2000}}
+	allocated := func() int64 {
+		var s syscall.Stat_t
+		if err := syscall.Stat(filepath.Join(dir, FileName(0, LogSuffix)), &s); err != nil {
+			t.Fatal(err)
+		}
+		return s.Blocks * 512
+	}
+	s := New(options)
+	if err := errors.Join(s.AppendBuffered(batchAt(t, 0, 1, 1, 10), 4096), s.WriteBuffer()); err != nil {
+		t.Fatal(err)
+	}
+	s.Close() // as a kill does
+	busy := allocated()
+	s = Load(options, Files{Log: s.Size(), Offsets: -1, Times: -1, Txns: -1})
+	defer s.Close()
+	if _, err := s.Recover(4096, func(record.Batch) error { return nil }); err != nil {
+		t.Fatal(err)
+	}
+	if recovered := allocated(); busy < bufferedSpare || recovered > bufferedSpare/2 {
+		t.Errorf("%d bytes were allocated before the recovery, and %d after it", busy, recovered)
+	}
 }

@@ -14,7 +14,7 @@ func TestReleaseReserved_KeepsTheTimeOfTheLastWrite(t *testing.T) {
 	defer s.Close()
 	err := s.Create()
 	nowMs, s.reservation.held = 2, true
-	err = errors.Join(err, s.releaseReserved())
+	err = errors.Join(err, s.ReleaseReserved())
 	if atMs, statErr := s.Modified(); atMs != 1 || errors.Join(err, statErr) != nil {
 		t.Errorf("modified at %d: %v", atMs, errors.Join(err, statErr))
 	}

@@ -278,7 +278,7 @@ func (s *Segment) Append(batches []byte, indexIntervalBytes int) error {
 
 // AppendBuffered is Append for batches that a journal will have, and that may therefore reach the file later.
 func (s *Segment) AppendBuffered(batches []byte, indexIntervalBytes int) error {
-	return s.append(batches, indexIntervalBytes, s.buffer.wants(len(batches)))
+	return s.append(batches, indexIntervalBytes, s.buffer.wants(len(batches), s.size.Load()))
 }
 
 func (s *Segment) append(batches []byte, indexIntervalBytes int, buffered bool) error {
@@ -289,7 +289,7 @@ func (s *Segment) append(batches []byte, indexIntervalBytes int, buffered bool) 
 	defer s.log.release()
 	position := s.size.Load()
 	// Without the space, a full disk would refuse the bytes only after their acknowledgement.
-	buffered = s.reservation.ahead(f, position, int64(len(batches)), buffered) && buffered
+	buffered = s.reserveAhead(f, position, int64(len(batches)), buffered) && buffered
 	if !buffered || !s.buffer.add(f.(*bufferedFile).File, batches, position) {
 		if _, err := f.WriteAt(batches, position); err != nil {
 			return err
@@ -388,7 +388,7 @@ func (s *Segment) Finish() error {
 	if err := s.indexTime(); err != nil {
 		return err
 	}
-	if err := s.releaseReserved(); err != nil {
+	if err := s.ReleaseReserved(); err != nil {
 		return err
 	}
 	return s.Spill()
@@ -414,7 +414,7 @@ func (s *Segment) Idle() error {
 	s.verified.reset()
 	s.offsets.fences.Store(nil)
 	s.times.fences.Store(nil)
-	if err := s.releaseReserved(); err != nil {
+	if err := s.ReleaseReserved(); err != nil {
 		return err
 	}
 	return s.Spill()

@@ -101,7 +101,8 @@ func (n *node) newBroker() *broker {
 		Broker: func() *replica.BrokerConfig { return settings }, Topic: topic,
 		Opened:  func(late []metadata.TopicChange) { b.fetchers.Apply(&metadata.Delta{TopicsChanged: late}) },
 		Changed: func(serial uint64) { b.waiting.Changed(delayed.Key(serial)) }, Background: func(work func()) { work() }, InOrder: true,
-		Rounds: func(round func()) { n.do(n.between(0, 5), round) }, // so that fetches and crashes come between an append and its sync
+		BuffersSmallLogs: true,
+		Rounds:           func(round func()) { n.do(n.between(0, 5), round) }, // so that fetches and crashes come between an append and its sync
 		Failed: func(dir string, err error, online int) {
 			if !n.up || n.life != life {
 				return
