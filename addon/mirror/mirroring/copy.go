@@ -74,7 +74,9 @@ type ownedState struct {
 	// sourceRetention is as the source has described it, and may be used until describedUntil.
 	sourceRetention cursor.Retention
 	describedUntil  time.Duration
-	window          struct {
+	// expiredTo is the result of fetcher.expiredTo from then, and valid as long.
+	expiredTo int64
+	window    struct {
 		bytes int   // appended since it began
 		from  int64 // the log's end when it began
 	}
@@ -174,7 +176,7 @@ func (c *partitionCopy) advanceStart(now time.Duration) error {
 		start = c.stored.Start
 	}
 	if now < c.describedUntil {
-		start = max(start, c.cursor.PurgeTo(c.retention(), c.sourceRetention))
+		start = max(start, c.cursor.PurgeTo(c.retention(), c.sourceRetention), min(c.expiredTo, c.cursor.Purged()))
 	}
 	if start == 0 { // spares most partitions the replica's lock in each round
 		return nil

@@ -16,6 +16,8 @@ import (
 	"sluice/addon/mirror/plan"
 	"sluice/client"
 	"sluice/protocol/ext/queuewire"
+	"sluice/replication/metadata"
+	"sluice/replication/partition"
 )
 
 // describedFor is how long a copy relies on the source's retention.
@@ -41,10 +43,32 @@ func (f *fetcher) describeTopics(ctx context.Context, copies []*partitionCopy) {
 	described := f.retentions(ctx, due)
 	for _, p := range due {
 		p.sourceRetention, p.describedUntil = described[p.name], f.o.Clock.Elapsed()+describedFor
+		p.expiredTo = f.expiredTo(p)
 		if p.cursor.Next().Kind == cursor.DescribeTopic {
 			p.cursor.Described(p.retention(), p.sourceRetention, f.o.Clock.NowMs())
 		}
 	}
+}
+
+// expiredTo returns the offset before which a queue's records are older than the copy's retention time, or 0.
+// No job counts as finished on a copy, so it would keep them for ever. They go once the source has deleted them.
+func (f *fetcher) expiredTo(p *partitionCopy) int64 {
+	configs := f.o.Image().Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: p.name})
+	ms, err := strconv.ParseInt(strings.TrimSpace(configs["retention.ms"]), 10, 64)
+	if !p.sourceRetention.Queued || !p.retention().Delete || err != nil || ms < 0 {
+		return 0
+	}
+	end := p.replica.HighWatermark()
+	young, err := p.replica.ListOffset(partition.OffsetQuery{
+		TimestampMs: max(f.o.Clock.NowMs()-ms, 0), Isolation: partition.ReadLogEnd, LeaderEpoch: p.epoch, WaitMs: time.Second.Milliseconds(),
+	})
+	switch {
+	case err != nil:
+		return 0
+	case young.Offset < 0:
+		return end
+	}
+	return young.Offset
 }
 
 // retentions leaves out the topics that the source does not describe, for whatever reason. Their copies then
@@ -77,12 +101,13 @@ func (f *fetcher) retentions(ctx context.Context, copies []*partitionCopy) map[s
 		if badMs != nil || badBytes != nil {
 			continue
 		}
-		if strings.EqualFold(configs[queuewire.KeepUnfinished], "true") {
+		queued := strings.EqualFold(configs[queuewire.KeepUnfinished], "true")
+		if queued {
 			ms = -1 // as in the log of the copy, which would otherwise seem meant to keep more
 		}
 		all[resource.ResourceName] = cursor.Retention{
 			Delete: strings.Contains(configs["cleanup.policy"], "delete"), Compact: strings.Contains(configs["cleanup.policy"], "compact"), Ms: ms, Bytes: bytes,
-			Consumed: plan.Consumed(resource.ResourceName, configs),
+			Consumed: plan.Consumed(resource.ResourceName, configs), Queued: queued,
 		}
 	}
 	return all

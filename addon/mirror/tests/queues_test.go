@@ -125,3 +125,29 @@ func TestMirror_ACopyWaitsOnlyForAQueuesOwnTopic(t *testing.T) {
 		l.Equal([]bool{kept("own"), kept("events")}, "[true false]")
 	})
 }
+
+func TestMirror_ACopyOfAQueueExpiresWhatTheSourceHasDeleted(t *testing.T) {
+	t.Parallel()
+	for _, brokersMs := range []string{"", "604800000"} {
+		runMirror(t, 1, func(l mirrorLink) {
+			if brokersMs != "" {
+				l.source.Set(kmsg.ConfigResourceTypeBroker, "", "log.retention.ms", brokersMs)
+			}
+			l.source.CreateTopic("q", 1)
+			l.source.CreateQueue(queue.Spec{Name: "q"})
+			for _, days := range []time.Duration{9, 8, 1, 0} {
+				l.Must(l.source.Kafka.ProduceSync(l.Context(), &kgo.Record{Topic: "q", Timestamp: time.Now().Add(-days * 24 * time.Hour)}).FirstErr())
+			}
+			l.Pass(time.Minute)
+			l.create(".*")
+			l.Pass(time.Minute)
+			var starts []int64
+			for _, deleted := range []int64{0, 1, 3} { // the last may be a purge by mistake
+				purgeBefore(l.source, "q", deleted)
+				l.Pass(2 * time.Minute)
+				starts = append(starts, l.SumOf(l.Admin.ListStartOffsets(l.Context(), "q")))
+			}
+			l.Equal(starts, "[0 1 2]")
+		})
+	}
+}
