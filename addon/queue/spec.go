@@ -79,6 +79,8 @@ type Spec struct {
 	DeadLetterChanges map[string]string
 	// Planned, if set, includes TopicConfigs.
 	Planned Planned
+	// AcceptsCutShort leaves out the check that fails with ErrCutShort.
+	AcceptsCutShort bool
 	// KeepDefined makes Create fail for a queue that exists but is not started, instead of replacing
 	// its configs.
 	KeepDefined bool

@@ -18,11 +18,14 @@ import (
 	"sluice/protocol/ext/queuewire"
 )
 
+// ErrCutShort is the INVALID_CONFIG of a wait that a topic's retention would cut short.
+var ErrCutShort = fmt.Errorf("%w", kerr.InvalidConfig)
+
 // Planned returns the changes of a topic's and the brokers' configs that the caller makes together with those of
 // a queue. It may be nil.
 type Planned func(topic string) []retention.Change
 
-// CheckWaits fails with INVALID_CONFIG if a change of a group's configs, in which "" removes one, makes jobs
+// CheckWaits fails with ErrCutShort if a change of a group's configs, in which "" removes one, makes jobs
 // wait for longer than one of its topics keeps them.
 func (c *Client) CheckWaits(ctx context.Context, name string, change map[string]string, planned Planned) error {
 	if len(raisedWaits(nil, change)) == 0 {
@@ -42,6 +45,9 @@ func (c *Client) CheckWaits(ctx context.Context, name string, change map[string]
 
 // checkNewWaits is CheckWaits for a queue that Create is about to define.
 func (c *Client) checkNewWaits(ctx context.Context, s *Spec, hasTopic bool) error {
+	if s.AcceptsCutShort {
+		return nil
+	}
 	topic, planned := s.parts().Topic, s.Planned
 	if planned == nil && !hasTopic {
 		planned = func(string) []retention.Change {
@@ -58,6 +64,9 @@ func raisedWaits(current, change map[string]string) map[string]string {
 	for _, w := range keep.Waits {
 		before, _ := strconv.ParseInt(current[w.Config], 10, 64) // 0 if unset; the broker validates both
 		after, _ := strconv.ParseInt(strings.TrimSpace(change[w.Config]), 10, 64)
+		if w.Config == queuewire.BackoffMaxMs && before == 0 {
+			before = queuewire.DefaultBackoffMaxMs // lowering it is no reason for a refusal
+		}
 		if after > max(before, DefaultBackoff.Milliseconds()) {
 			raised[w.Config] = change[w.Config]
 		}
@@ -76,7 +85,7 @@ func (c *Client) checkWaits(ctx context.Context, name string, waits map[string]s
 		}
 		rule, err := retention.JobsRule(ctx, c.kafka, topic, topic == name, edits...)
 		if wait := rule.CutsShort(waits); err == nil && wait != "" {
-			return refusal("set the "+wait+" of queue "+name, kerr.InvalidConfig, new(fmt.Sprintf(
+			return refusal("set the "+wait+" of queue "+name, ErrCutShort, new(fmt.Sprintf(
 				"topic %s would delete the jobs first, after %s; give that topic a longer %s, or %s=true",
 				topic, timespan.Format(time.Duration(rule.JobsMs())*time.Millisecond), retentionKey, queuewire.KeepUnfinished)))
 		}

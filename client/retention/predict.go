@@ -67,6 +67,7 @@ func Predict(ctx context.Context, kafka *kgo.Client, now time.Time, all ...Chang
 	if err != nil {
 		return nil, err
 	}
+	queues.change(all)
 	// Topics that inherit their retention share their requests.
 	groups := map[transition][]string{}
 	for name, l := range described {

@@ -79,6 +79,17 @@ func findQueues(ctx context.Context, kafka *kgo.Client, topics []string) (queues
 	return q, nil
 }
 
+// change gives the queues their planned configs, or a file that shortens both a delay and the retention would get a warning.
+func (q queues) change(all []Change) {
+	for _, c := range all {
+		for _, edit := range c.Configs {
+			if configs := q.configs[c.Group]; configs != nil {
+				configs[edit.Name] = client.Text(edit.Value)
+			}
+		}
+	}
+}
+
 // cutShort returns Loss.CutShort. Such a change may delete nothing now, and every job later.
 func (q queues) cutShort(topic string, t transition) string {
 	for _, name := range slices.Sorted(slices.Values(q.reading[topic])) {

@@ -16,11 +16,17 @@ import (
 	"sluice/protocol/ext/queuewire"
 )
 
-// Change is an edit of the configs at one level: a topic's, one broker's, or the default of all brokers.
+// Change is an edit of the configs at one level: a topic's, one broker's, the default of all brokers, or a queue's.
 type Change struct {
 	Source  kmsg.ConfigSource
 	Topic   string // "" unless Source is a topic's
+	Group   string // "" unless Source is a group's
 	Configs []kadm.AlterConfig
+}
+
+// OfQueue returns the change of a queue's configs, in which "" removes one.
+func OfQueue(name string, configs map[string]string) Change {
+	return Change{Source: kmsg.ConfigSourceGroupConfig, Group: name, Configs: OfTopic("", configs, nil).Configs}
 }
 
 // OfTopic returns the change that sets some configs of a topic, and removes others.

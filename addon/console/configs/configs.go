@@ -116,7 +116,11 @@ func forecast(c *call.Call, r ConfigResource, change kafkaclient.ConfigChange) r
 		source = kmsg.ConfigSourceDynamicDefaultBrokerConfig
 	}
 	edit := kadm.AlterConfig{Name: change.Name, Op: kadm.IncrementalOp(change.Op), Value: change.Value}
-	return retention.Check(c, c.Client, retention.Change{Source: source, Topic: r.Name, Configs: []kadm.AlterConfig{edit}})
+	edits := retention.Change{Source: source, Configs: []kadm.AlterConfig{edit}}
+	if r.Kind == "topic" {
+		edits.Topic = r.Name
+	}
+	return retention.Check(c, c.Client, edits)
 }
 
 func configLosses(c *call.Call, q configChange) ([]string, error) {

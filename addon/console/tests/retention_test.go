@@ -17,6 +17,7 @@ func TestAShorterRetentionIsForecastAndTakesEffect(t *testing.T) {
 		c.Must(c.kafka().ProduceSync(c.Context(), &kgo.Record{Topic: "t", Timestamp: time.Now().Add(-2 * time.Hour)}).FirstErr())
 		c.expect(0, `POST configs/losses?kind=topic&name=t {"key":"retention.ms","value":"1h"}`, 200, loss)
 		c.expect(0, `POST configs/losses?kind=broker {"key":"log.retention.ms","value":"1h"}`, 200, loss)
+		c.expect(0, `POST configs/losses?kind=broker&name=1 {"key":"log.retention.ms","value":"1h"}`, 200, loss)
 		c.expect(0, "GET configs?kind=topic&name=t", 200, `!"key":"retention.ms","value":"3600000"`)
 
 		c.expect(0, `POST configs/losses?kind=topic&name=t {"key":"retention.ms","value":"3h"}`, 200, "[]")

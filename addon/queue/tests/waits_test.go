@@ -86,6 +86,8 @@ func TestWaits_AShorterRetentionBlocksNoOtherChange(t *testing.T) {
 			refused("q", queuewire.DelayMs, "10800001"), refused("q", queuewire.DelayMs, "10800000"), refused("q", queuewire.DelayMs, "7200000"),
 			refused("q", queuewire.DelayMs, ""), refused("q", queuewire.LockMs, "7200000"), refused("unknown", queuewire.DelayMs, "7200000"),
 		}, "[true false false false false false]")
+		w.Set(kmsg.ConfigResourceTypeTopic, "q", "retention.ms", "300000")
+		w.Equal([]bool{refused("q", queuewire.BackoffMaxMs, "600000"), refused("q", queuewire.BackoffMaxMs, "1200000")}, "[false true]")
 	})
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/addon/queue"
 	"sluice/addon/records/topicschema"
 	"sluice/addon/setup"
 	"sluice/client"
@@ -106,7 +107,11 @@ func (p *planner) resource(k configKind) func(context.Context, setup.Resource) e
 			return nil
 		}
 		if k == groupKind {
-			if err := p.known.queues.CheckWaits(ctx, r.Name, r.Configs, p.plannedRetentions); err != nil {
+			err := p.known.queues.CheckWaits(ctx, r.Name, r.Configs, p.plannedRetentions)
+			if errors.Is(err, queue.ErrCutShort) {
+				err = p.refuse(r.Place, "%v", err)
+			}
+			if err != nil {
 				return err
 			}
 		}
@@ -176,17 +181,23 @@ func describeChanges(changes []client.ConfigChange) string {
 	return pairs(shown)
 }
 
-// noteChanges adds changes of a topic's or a broker's configs to those whose losses the plan forecasts.
+// noteChanges adds changes of configs to those whose losses the plan forecasts.
 func (p *planner) noteChanges(k configKind, name string, changes []client.ConfigChange) {
-	if k == groupKind || k == clientMetricsKind {
-		return
-	}
 	change := retention.Change{Source: k.source}
-	if k == topicKind {
+	switch k {
+	case clientMetricsKind:
+		return
+	case topicKind:
 		change.Topic = name
+	case groupKind:
+		change.Group = name
 	}
 	for _, c := range changes {
 		change.Configs = append(change.Configs, kadm.AlterConfig{Name: c.Name, Op: kadm.IncrementalOp(c.Op), Value: c.Value})
+	}
+	if k == groupKind {
+		p.waits = append(p.waits, change)
+		return
 	}
 	p.retentions[change.Topic] = append(p.retentions[change.Topic], change)
 }

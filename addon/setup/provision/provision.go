@@ -110,6 +110,7 @@ type planner struct {
 	declaredTopics map[string]*setup.Topic
 	ownTopics      map[string]*setup.Topic       // of the file's queues
 	retentions     map[string][]retention.Change // the steps', by topic; the brokers' are under ""
+	waits          []retention.Change            // the steps' changes of groups' configs
 	declaredACLs   map[string]aclSet             // by principal
 	deadLettersOf  map[string]*setup.Queue       // a queue of the file, by its dead-letter topic
 	createdBy      map[string]queue.Spec         // the queue whose step creates a topic, by that topic
@@ -178,7 +179,7 @@ func (c Cluster) Plan(ctx context.Context, f *setup.File, o Options) (*Plan, err
 			return nil, err
 		}
 	}
-	p.plan.Retention = retention.Check(ctx, p.Kafka, slices.Concat(slices.Collect(maps.Values(p.retentions))...)...)
+	p.plan.Retention = retention.Check(ctx, p.Kafka, slices.Concat(append(slices.Collect(maps.Values(p.retentions)), p.waits)...)...)
 	return &p.plan, nil
 }
 

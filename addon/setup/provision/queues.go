@@ -10,6 +10,7 @@ import (
 
 	"sluice/addon/queue"
 	"sluice/addon/setup"
+	"sluice/client/retention"
 	"sluice/internal/shell"
 	"sluice/protocol/ext/queuewire"
 )
@@ -25,6 +26,11 @@ func (p *planner) queue(ctx context.Context, q setup.Queue) error {
 	spec.DeadLetterChanges = p.topicChanges[spec.OwnDeadLetterTopic()]
 	spec.Planned = p.plannedRetentions
 	change, err := p.known.queues.Pending(ctx, spec)
+	if p.Lenient && errors.Is(err, queue.ErrCutShort) { // the application needs its queue all the same
+		p.note(q.Place, "%v", err)
+		spec.AcceptsCutShort = true
+		change, err = p.known.queues.Pending(ctx, spec)
+	}
 	if err != nil {
 		return err
 	}
@@ -74,6 +80,7 @@ func (p *planner) updateQueue(ctx context.Context, q setup.Queue, spec queue.Spe
 		}
 		p.add(q.Place, Step{Action: "update", Kind: "queue", Name: q.Name, Detail: pairs(shown)},
 			func(ctx context.Context, c *connection) error { return c.queues.Update(ctx, q.Name, change.Configs) })
+		p.waits = append(p.waits, retention.OfQueue(q.Name, change.Configs))
 		p.noteAll(q.Place, p.known.queues.Forecast(ctx, q.Name, change.Configs))
 	}
 	return p.checkTopicOfQueue(ctx, q)

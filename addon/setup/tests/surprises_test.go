@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/addon/setup"
+	"sluice/addon/setup/provision"
 	"sluice/client"
 	"sluice/protocol/ext/queuewire"
 )
@@ -306,6 +307,45 @@ func TestApply_RefusesOrDeletesTheACLsOfOtherResources(t *testing.T) {
 			w.Contains(w.apply(file("topics: a")), fmt.Sprintf("delete acl User:%s: %s", user, edit.surplus))
 			w.replaceACLs = false
 			w.equal(w.apply(file("topics: a")), "")
+		}
+	})
+}
+
+func TestApply_ABrokerStartsWithAWaitThatTheRetentionCutsShort(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := startProvisioned(t, 1, "")
+		w.apply("brokers: [{name: default, configs: {log.retention.ms: 1h}}]")
+		for _, file := range []string{
+			"queues: [{name: q, topic: events, ttl: 2h}]", "queues: [{name: q, topic: events, ttl: 3h}]",
+			"groups: [{name: q, configs: {" + queuewire.DelayMs + ": 2h}}]",
+		} {
+			f, err := setup.ReadFrom(strings.NewReader(file), "f")
+			w.Must(err)
+			plan, err := w.target().Plan(w.Context(), f, provision.Options{Lenient: true})
+			w.Must(err)
+			w.Contains(plan.Notes, "give that topic a longer retention.ms")
+			w.Must(plan.Apply(w.Context(), func(provision.Step) {}))
+			w.Converge()
+			w.equal(w.apply(file), "")
+		}
+	})
+}
+
+func TestApply_ShorteningADelayWithTheRetentionIsNoLoss(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := startProvisioned(t, 1, "")
+		w.apply("queues: [{name: q, topic: events, delay: 3d}]")
+		const shorter = "topics: [{name: events, configs: {retention.ms: 4h}}]\n"
+		for file, warnings := range map[string]string{
+			shorter: "1",
+			shorter + "queues: [{name: q, topic: events, delay: 1h}]":                 "0",
+			shorter + "groups: [{name: q, configs: {" + queuewire.DelayMs + ": 1h}}]": "0",
+		} {
+			plan, err := w.plan(file)
+			w.Must(err)
+			w.Equal(len(plan.Retention.Warnings()), warnings)
 		}
 	})
 }
