@@ -46,10 +46,22 @@ func (l *Leader) Queued(topic string) bool {
 
 // awaitsQueue reports whether a queue that is not started will start at a topic's first record. The name
 // alone does not tell: a queue that has lost another topic would hold an unrelated one for ever. A mirror's
-// copy may get its queue's offsets late.
+// copy may get its queue's offsets late, and a deleted dead-letter queue gets its letters if it is created again.
 func (l *Leader) awaitsQueue(n *Needs, topic string) bool {
 	own := l.Image().Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: topic})
-	return !n.Started[topic] && (own[queuewire.Owner] == topic || own[mirror.MarkKey] != "") && l.Config().IsQueue(l.Image(), topic)
+	if n.Started[topic] || own[queuewire.Owner] != topic && own[mirror.MarkKey] == "" {
+		return false
+	}
+	return l.Config().IsQueue(l.Image(), topic) || own[queuewire.Owner] == topic && l.receivesLetters(topic)
+}
+
+func (l *Leader) receivesLetters(topic string) bool {
+	for configs := range l.Image().ConfigsOfType(metadata.GroupResource) {
+		if configs[queuewire.DeadLetterTopic] == topic {
+			return true
+		}
+	}
+	return false
 }
 
 // NeededFrom returns the offset below which no queue needs a record of a partition.

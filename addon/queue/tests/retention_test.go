@@ -70,6 +70,20 @@ func TestRetention_OfTheBrokersWaitsOnlyInAQueuesOwnTopic(t *testing.T) {
 	}, "log.retention.hours=168")
 }
 
+func TestRetention_DeletingAQueueKeepsTheJobsOfOthersOnItsTopic(t *testing.T) {
+	t.Parallel()
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q"})
+		w.CreateQueue(queue.Spec{Name: "later", Topic: "q", Delay: 2 * week})
+		w.Send("q", "job")
+		w.Equal(startAfter(w, 3*week, "q"), "0")
+		w.Must(w.Queues.Delete(w.Context(), "q"))
+		w.Equal(startAfter(w, time.Second, "q"), "0")
+		w.Must(w.Queues.Delete(w.Context(), "later"))
+		w.Equal(startAfter(w, time.Second, "q"), "1")
+	}, "log.retention.hours=168")
+}
+
 // Release 0.10 has stored a retention.ms of -1 beside delete on ack, and documented that an idle group keeps the jobs.
 func TestRetention_AStoredOneOfDeleteOnAckHoldsUntilItIsRemoved(t *testing.T) {
 	t.Parallel()

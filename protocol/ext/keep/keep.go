@@ -45,8 +45,9 @@ func Of(t Topic) Rule {
 		r.RetainsFromWrite, r.WaitsForQueues = true, true
 	case !hasOwn:
 		// Most server.properties set a time, and whoever wrote it did not think of jobs. But on a shared
-		// topic, an abandoned queue must not outrank it.
-		r.WaitsForQueues = t.OwnQueue
+		// topic, an abandoned queue must not outrank it. A topic that a queue has created stays its own, or
+		// deleting that queue would drop the jobs of the others.
+		r.WaitsForQueues = t.OwnQueue || t.Configs[queuewire.Owner] != ""
 	}
 	told := strings.TrimSpace(t.Configs[queuewire.KeepUnfinished])
 	if told != "" {

@@ -27,16 +27,17 @@ func TestRule(t *testing.T) {
 		topic Topic
 		goes  [3]bool // finished, job, backfill
 	}{
-		"built in":                   {Topic{BuiltIn: true}, [3]bool{true, false, false}},
-		"built in, pinned":           {Topic{Configs: configs(own + "pin=true")}, [3]bool{true, false, false}},
-		"the brokers', shared":       {Topic{}, [3]bool{true, true, true}},
-		"the brokers', a queue's":    {Topic{OwnQueue: true}, [3]bool{true, false, true}},
-		"the topic's":                {Topic{Configs: configs(own), OwnQueue: true, BuiltIn: true}, [3]bool{true, true, true}},
-		"the topic's, told to wait":  {Topic{Configs: configs(own + "waits=TRUE")}, [3]bool{true, false, true}},
-		"the brokers', told to wait": {Topic{Configs: configs("waits=true")}, [3]bool{true, false, true}},
-		"told not to wait":           {Topic{Configs: configs("waits=false"), BuiltIn: true}, [3]bool{true, true, false}},
-		"a copy that waits":          {Topic{Configs: configs("copy=m waits=true finished=0")}, [3]bool{}},
-		"another copy":               {Topic{Configs: configs("copy=m waits=false"), BuiltIn: true}, [3]bool{true, true, false}},
+		"built in":                        {Topic{BuiltIn: true}, [3]bool{true, false, false}},
+		"built in, pinned":                {Topic{Configs: configs(own + "pin=true")}, [3]bool{true, false, false}},
+		"the brokers', shared":            {Topic{}, [3]bool{true, true, true}},
+		"the brokers', a queue's":         {Topic{OwnQueue: true}, [3]bool{true, false, true}},
+		"the brokers', a deleted queue's": {Topic{Configs: configs(queuewire.Owner + "=q")}, [3]bool{true, false, true}},
+		"the topic's":                     {Topic{Configs: configs(own), OwnQueue: true, BuiltIn: true}, [3]bool{true, true, true}},
+		"the topic's, told to wait":       {Topic{Configs: configs(own + "waits=TRUE")}, [3]bool{true, false, true}},
+		"the brokers', told to wait":      {Topic{Configs: configs("waits=true")}, [3]bool{true, false, true}},
+		"told not to wait":                {Topic{Configs: configs("waits=false"), BuiltIn: true}, [3]bool{true, true, false}},
+		"a copy that waits":               {Topic{Configs: configs("copy=m waits=true finished=0")}, [3]bool{}},
+		"another copy":                    {Topic{Configs: configs("copy=m waits=false"), BuiltIn: true}, [3]bool{true, true, false}},
 		// What release 0.10 has stored on the topics that its queues created.
 		"a finished retention": {Topic{Configs: configs("retention.ms=-1 finished=604800000")}, [3]bool{true, false, true}},
 		"none":                 {Topic{Configs: configs("retention.ms=-1")}, [3]bool{}},
