@@ -12,8 +12,6 @@ type Retention struct {
 	Ms, Bytes       int64 // negative for no limit
 	// Consumed means that the topic's consumers delete the records that they have all finished.
 	Consumed bool
-	// Queued means that the topic's retention time waits for queues.
-	Queued bool
 }
 
 // keepsNoMoreThan reports whether a copy is meant to have nothing that the source has deleted. Otherwise

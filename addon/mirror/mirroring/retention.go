@@ -3,6 +3,7 @@ package mirroring
 // The topic configs that a fetcher reads or changes itself, because a copy depends on them at once.
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"strconv"
@@ -50,12 +51,15 @@ func (f *fetcher) describeTopics(ctx context.Context, copies []*partitionCopy) {
 	}
 }
 
-// expiredTo returns the offset before which a queue's records are older than the copy's retention time, or 0.
-// No job counts as finished on a copy, so it would keep them for ever. They go once the source has deleted them.
+// expiredTo returns the offset before which the records of a queue's own topic have expired if they are
+// finished, or 0. No job counts as finished on a copy, so it would keep them for ever. They go once the source
+// has deleted them.
 func (f *fetcher) expiredTo(p *partitionCopy) int64 {
 	configs := f.o.Image().Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: p.name})
-	ms, err := strconv.ParseInt(strings.TrimSpace(configs["retention.ms"]), 10, 64)
-	if !p.sourceRetention.Queued || !p.retention().Delete || err != nil || ms < 0 {
+	// A shared topic may have a backfill, which a purge by mistake would remove, and queues that only the copy has.
+	ownTopic := configs[queuewire.Owner] == p.name && configs["message.timestamp.type"] == "LogAppendTime"
+	ms, err := strconv.ParseInt(strings.TrimSpace(cmp.Or(configs[queuewire.KeepFinishedMs], configs["retention.ms"])), 10, 64)
+	if !ownTopic || !p.retention().Delete || err != nil || ms < 0 {
 		return 0
 	}
 	end := p.replica.HighWatermark()
@@ -101,13 +105,12 @@ func (f *fetcher) retentions(ctx context.Context, copies []*partitionCopy) map[s
 		if badMs != nil || badBytes != nil {
 			continue
 		}
-		queued := strings.EqualFold(configs[queuewire.KeepUnfinished], "true")
-		if queued {
+		if strings.EqualFold(configs[queuewire.KeepUnfinished], "true") {
 			ms = -1 // as in the log of the copy, which would otherwise seem meant to keep more
 		}
 		all[resource.ResourceName] = cursor.Retention{
 			Delete: strings.Contains(configs["cleanup.policy"], "delete"), Compact: strings.Contains(configs["cleanup.policy"], "compact"), Ms: ms, Bytes: bytes,
-			Consumed: plan.Consumed(resource.ResourceName, configs), Queued: queued,
+			Consumed: plan.Consumed(resource.ResourceName, configs),
 		}
 	}
 	return all

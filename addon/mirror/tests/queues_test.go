@@ -128,26 +128,35 @@ func TestMirror_ACopyWaitsOnlyForAQueuesOwnTopic(t *testing.T) {
 
 func TestMirror_ACopyOfAQueueExpiresWhatTheSourceHasDeleted(t *testing.T) {
 	t.Parallel()
-	for _, brokersMs := range []string{"", "604800000"} {
-		runMirror(t, 1, func(l mirrorLink) {
-			if brokersMs != "" {
-				l.source.Set(kmsg.ConfigResourceTypeBroker, "", "log.retention.ms", brokersMs)
-			}
-			l.source.CreateTopic("q", 1)
-			l.source.CreateQueue(queue.Spec{Name: "q"})
-			for _, days := range []time.Duration{9, 8, 1, 0} {
-				l.Must(l.source.Kafka.ProduceSync(l.Context(), &kgo.Record{Topic: "q", Timestamp: time.Now().Add(-days * 24 * time.Hour)}).FirstErr())
-			}
-			l.Pass(time.Minute)
-			l.create(".*")
-			l.Pass(time.Minute)
-			var starts []int64
-			for _, deleted := range []int64{0, 1, 3} { // the last may be a purge by mistake
-				purgeBefore(l.source, "q", deleted)
-				l.Pass(2 * time.Minute)
-				starts = append(starts, l.SumOf(l.Admin.ListStartOffsets(l.Context(), "q")))
-			}
-			l.Equal(starts, "[0 1 2]")
+	const minutes = "600000"
+	for name, test := range map[string]struct {
+		brokersMs string
+		spec      queue.Spec
+		starts    string
+	}{
+		"the brokers' time":         {minutes, queue.Spec{}, "[0 1 2]"},
+		"the time of finished jobs": {"-1", queue.Spec{TopicConfigs: map[string]string{queuewire.KeepFinishedMs: minutes}}, "[0 1 2]"},
+		"no time":                   {"-1", queue.Spec{}, "[0 0 0]"},
+		"the producers' timestamps": {minutes, queue.Spec{TopicConfigs: map[string]string{"message.timestamp.type": "CreateTime"}}, "[0 0 0]"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			runMirror(t, 1, func(l mirrorLink) {
+				l.source.Set(kmsg.ConfigResourceTypeBroker, "", "log.retention.ms", test.brokersMs)
+				test.spec.Name, test.spec.Partitions = "q", 1
+				l.source.CreateQueue(test.spec)
+				sendEach(l.source, "q", "old", "old")
+				l.Pass(11 * time.Minute)
+				sendEach(l.source, "q", "young", "young")
+				l.create(".*")
+				l.Pass(time.Minute)
+				var starts []int64
+				for _, deleted := range []int64{0, 1, 3} { // the last may be a purge by mistake
+					purgeBefore(l.source, "q", deleted)
+					l.Pass(2 * time.Minute)
+					starts = append(starts, l.SumOf(l.Admin.ListStartOffsets(l.Context(), "q")))
+				}
+				l.Equal(starts, test.starts)
+			})
 		})
 	}
 }
