@@ -83,7 +83,7 @@ func (c *Client) checkWaits(ctx context.Context, name string, waits map[string]s
 		if planned != nil {
 			edits = planned(topic)
 		}
-		rule, err := retention.JobsRule(ctx, c.kafka, topic, topic == name, edits...)
+		rule, err := retention.JobsRule(ctx, c.kafka, topic, topic == name || c.isQueue(ctx, topic), edits...)
 		if wait := rule.CutsShort(waits); err == nil && wait != "" {
 			return refusal("set the "+wait+" of queue "+name, ErrCutShort, new(fmt.Sprintf(
 				"topic %s would delete the jobs first, after %s; give that topic a longer %s, or %s=true",
@@ -95,4 +95,10 @@ func (c *Client) checkWaits(ctx context.Context, name string, waits map[string]s
 		}
 	}
 	return nil
+}
+
+// isQueue reports whether a group is known to be a queue.
+func (c *Client) isQueue(ctx context.Context, name string) bool {
+	_, err := c.settings(ctx, name)
+	return err == nil
 }

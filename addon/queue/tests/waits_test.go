@@ -102,3 +102,14 @@ func TestWaits_NeedNoRightToTheTopicsConfigs(t *testing.T) {
 		w.Must(w.Queues.CheckWaits(w.Context(), "q", map[string]string{queuewire.DelayMs: "7200000"}, nil))
 	}, "authorizer.class.name="+config.StandardAuthorizer, "allow.everyone.if.no.acl.found=true")
 }
+
+func TestWaits_MayBeLongOnATopicWithAnotherQueuesName(t *testing.T) {
+	t.Parallel()
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateTopic("orders", 1)
+		w.CreateQueue(queue.Spec{Name: "orders"})
+		w.CreateQueue(queue.Spec{Name: "remind", Topic: "orders", Delay: 2 * week})
+		w.Send("orders", "job")
+		w.Equal(startAfter(w, 3*week, "orders"), "0")
+	}, "log.retention.hours=168")
+}
