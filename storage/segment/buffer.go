@@ -38,7 +38,7 @@ type Buffers struct {
 
 // NewBuffers returns those of a broker.
 func NewBuffers(pool *memory.Pool) *Buffers {
-	return &Buffers{Memory: pool, Bytes: 32 << 10, BusyAppends: 8, FromBytes: 16 << 10}
+	return &Buffers{Memory: pool, Bytes: 32 << 10, BusyAppends: 8, FromBytes: 8 << 10}
 }
 
 // get returns nil if the memory is short.
@@ -75,7 +75,7 @@ func (b *buffer) serves(size int64) bool { return b.source != nil && size >= b.s
 
 // wants counts an append to a segment of that size, and reports whether it is worth buffering.
 func (b *buffer) wants(bytes int, size int64) bool {
-	return b.serves(size) && bytes < b.source.Bytes/4 && b.appends.Add(1) > b.source.BusyAppends
+	return b.source != nil && bytes < b.source.Bytes/4 && b.appends.Add(1) > b.source.BusyAppends && b.serves(size)
 }
 
 // add reports whether it has taken the bytes that follow a position of f.
