@@ -78,7 +78,7 @@ func TestSessions_OfNodesOnOneHostAreSeparate(t *testing.T) {
 	ports := map[string]*port{"/": newPort(t, withSASL), "/a/": newPort(t, withSASL), "/b/": newPort(t, withSASL)}
 	at := func(path string) *url.URL { return &url.URL{Scheme: "https", Host: "proxy.test", Path: path} }
 	for prefix, p := range ports {
-		w := p.expect(t, `POST /session {"user":"alice","password":"hunter2"}`, "200", unencrypted, from("127.0.0.1:1"), header("X-Forwarded-Proto", "https"))
+		w := p.expect(t, `POST /session {"user":"alice","password":"hunter2","remember":true}`, "200", unencrypted, from("127.0.0.1:1"), header("X-Forwarded-Proto", "https"))
 		cookie, err := http.ParseSetCookie(w.Header().Get("Set-Cookie"))
 		if err != nil || !cookie.Secure {
 			t.Errorf("%v, %v; want a secure cookie", cookie, err)

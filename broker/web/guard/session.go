@@ -75,7 +75,7 @@ func (g Guard) currentUser(_ http.ResponseWriter, r *http.Request) (sessionState
 func (g Guard) logIn(w http.ResponseWriter, r *http.Request) (sessionState, error) {
 	var given login.Credentials
 	body, err := web.ReadJSON(r)
-	if err != nil || strictjson.Unmarshal(body, &given) != nil {
+	if err != nil || strictjson.UnmarshalForeign(body, &given) != nil {
 		return sessionState{}, web.Errorf(http.StatusBadRequest, `want {"user": "...", "password": "..."} or {"token": "..."}`)
 	}
 	found, err := g.logins.StartSession(w, r, given)
