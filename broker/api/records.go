@@ -41,7 +41,7 @@ func (h *Handlers) poolOrUnlimited(s memory.Share) *memory.Pool {
 	return cmp.Or(h.Memory.Pool(s), memory.NewPool(math.MaxInt64))
 }
 
-// contactOrIdle can return a Watch that nobody runs, which never finds the broker cut off.
+// contactOrIdle returns the node's Watch, or else an unstarted one, which never reports a lost connection.
 func (h *Handlers) contactOrIdle() *cutoff.Watch {
 	return cmp.Or(h.Contact, cutoff.New(cutoff.Options{}))
 }

@@ -67,8 +67,8 @@ func (c Change) edits(names []string) bool {
 // ruleConfigs are those that decide a topic's limits.
 var ruleConfigs = slices.Concat(timeLimit.names, sizeLimit.names, policy.names, []string{queuewire.KeepUnfinished, queuewire.KeepFinishedMs, mirror.FromWriteKey})
 
-// layers has each value of a topic's configs, at the level that sets it. Only a retention time that nobody has
-// set has the default as its source.
+// layers has each value of a topic's configs, at the level that sets it. Only an unset retention time has
+// the default as its source.
 type layers []kadm.ConfigSynonym
 
 // after returns the layers after some changes of the topic's configs and the brokers'.

@@ -55,7 +55,7 @@ func (s *Syncer) Begin() error {
 		return err
 	}
 	for _, name := range []string{Guard, Witness} {
-		if err := createSign(s.o.FS, path.Join(s.o.Dir, name)); err != nil {
+		if err := createFutureLog(s.o.FS, path.Join(s.o.Dir, name)); err != nil {
 			return err
 		}
 	}
@@ -66,8 +66,8 @@ func (s *Syncer) Begin() error {
 	return nil
 }
 
-// createSign creates the guard or the witness.
-func createSign(fsys vfs.FS, dir string) error {
+// createFutureLog creates Guard or Witness.
+func createFutureLog(fsys vfs.FS, dir string) error {
 	if err := fsys.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
@@ -87,7 +87,7 @@ func restoreGuard(fsys vfs.FS, dir string, entries []fs.DirEntry) error {
 	if err := fsys.SyncDir(path.Join(dir, Folder)); err != nil {
 		return err
 	}
-	err := createSign(fsys, path.Join(dir, Guard))
+	err := createFutureLog(fsys, path.Join(dir, Guard))
 	if vfs.OutOfSpace(err) { // a full disk must still start
 		return nil
 	}

@@ -9,8 +9,8 @@ const (
 	maxReserveBytes = 16 << 20
 	reservePart     = 4
 	bufferedSpare   = 128 << 10
-	// A step takes at most this fraction of the free space, and ends below leastSpare. Otherwise the steps
-	// of many logs would fill a disk on which their records fit.
+	// Many logs could preallocate all of a disk on which their records fit. So a step takes at most 1/freePart
+	// of the free space, and is left out if that is less than leastSpare.
 	freePart   = 1024
 	leastSpare = 32 << 10
 )

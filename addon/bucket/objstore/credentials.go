@@ -2,7 +2,7 @@ package objstore
 
 // AWS's own library would replace this file and the two beside it, but a node without a bucket pays for it
 // too. Linking aws-sdk-go-v2/config 1.34.9 adds 2.4 MB to the binary and 2 MiB to the resident memory of an
-// idle node, which is then above its target of 40 MiB. Its client of STS alone adds 1 MiB. So Sluice
+// idle node, which has none to spare within its target of 40 MiB. Its STS client alone adds 1 MiB. So Sluice
 // chooses the source, and the providers of the S3 client fetch the credentials.
 
 import (

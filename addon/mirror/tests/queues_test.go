@@ -1,6 +1,7 @@
 package tests
 
 import (
+	"cmp"
 	"fmt"
 	"testing"
 	"time"
@@ -137,12 +138,13 @@ func TestMirror_ACopyOfAQueueExpiresWhatTheSourceHasDeleted(t *testing.T) {
 		"the brokers' time":         {minutes, queue.Spec{}, "[0 1 2]"},
 		"the time of finished jobs": {"-1", queue.Spec{TopicConfigs: map[string]string{queuewire.KeepFinishedMs: minutes}}, "[0 1 2]"},
 		"no time":                   {"-1", queue.Spec{}, "[0 0 0]"},
+		"a shared topic":            {minutes, queue.Spec{Name: "jobs", Topic: "q", TopicConfigs: map[string]string{queuewire.KeepUnfinished: "true"}}, "[0 0 0]"},
 		"the producers' timestamps": {minutes, queue.Spec{TopicConfigs: map[string]string{"message.timestamp.type": "CreateTime"}}, "[0 0 0]"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			runMirror(t, 1, func(l mirrorLink) {
 				l.source.Set(kmsg.ConfigResourceTypeBroker, "", "log.retention.ms", test.brokersMs)
-				test.spec.Name, test.spec.Partitions = "q", 1
+				test.spec.Name, test.spec.Partitions = cmp.Or(test.spec.Name, "q"), 1
 				l.source.CreateQueue(test.spec)
 				sendEach(l.source, "q", "old", "old")
 				l.Pass(11 * time.Minute)

@@ -19,7 +19,7 @@ type Topic struct {
 	Deletes   bool              // its cleanup policy has delete
 	OwnQueue  bool              // a queue has its name
 	BrokersMs int64             // the retention time that it would inherit; negative for none
-	BuiltIn   bool              // nobody has set that time
+	BuiltIn   bool              // that time is the default
 }
 
 // Rule is when a topic removes records by their age.
@@ -44,7 +44,7 @@ func Of(t Topic) Rule {
 	case t.BuiltIn && !hasOwn, mirror.PinsBuiltInRetention(t.Configs):
 		r.RetainsFromWrite, r.WaitsForQueues = true, true
 	case !hasOwn:
-		// Most server.properties set a time, and whoever wrote it did not think of jobs. But on a shared
+		// Most server.properties set a retention time that is not meant for jobs. But on a shared
 		// topic, an abandoned queue must not outrank it. A topic that a queue has created stays its own, or
 		// deleting that queue would drop the jobs of the others.
 		r.WaitsForQueues = t.OwnQueue || t.Configs[queuewire.Owner] != ""
