@@ -55,6 +55,15 @@ func (c *Cursor) PurgeTo(local, source Retention) int64 {
 	return c.Purged()
 }
 
+// ExpireTo returns the offset before which the log is to delete its records, given that those before expired
+// are beyond its retention. An operator who follows no purges wants the copy to outlast the source.
+func (c *Cursor) ExpireTo(expired int64) int64 {
+	if c.rules.FollowPurges == mirror.NoPurges {
+		return 0
+	}
+	return min(expired, c.Purged())
+}
+
 // Described takes the response to DescribeTopic, which a cursor asks for at a gap.
 func (c *Cursor) Described(local, source Retention, nowMs int64) {
 	// Retention deletes records that no group has finished, so it must not be a possible cause.

@@ -176,7 +176,7 @@ func (c *partitionCopy) advanceStart(now time.Duration) error {
 		start = c.stored.Start
 	}
 	if now < c.describedUntil {
-		start = max(start, c.cursor.PurgeTo(c.retention(), c.sourceRetention), min(c.expiredTo, c.cursor.Purged()))
+		start = max(start, c.cursor.PurgeTo(c.retention(), c.sourceRetention), c.cursor.ExpireTo(c.expiredTo))
 	}
 	if start == 0 { // spares most partitions the replica's lock in each round
 		return nil

@@ -13,6 +13,8 @@ import (
 	"sluice/addon/mirror/mirrors"
 	"sluice/addon/queue"
 	"sluice/client"
+	"sluice/protocol/ext/mirror"
+	"sluice/protocol/ext/mirror/definition"
 	"sluice/protocol/ext/queuewire"
 )
 
@@ -135,6 +137,7 @@ func TestMirror_ACopyOfAQueueExpiresWhatTheSourceHasDeleted(t *testing.T) {
 		spec      queue.Spec
 		starts    string
 	}{
+		"no purges":                 {minutes, queue.Spec{}, "[0 0 0]"},
 		"the brokers' time":         {minutes, queue.Spec{}, "[0 1 2]"},
 		"the time of finished jobs": {"-1", queue.Spec{TopicConfigs: map[string]string{queuewire.KeepFinishedMs: minutes}}, "[0 1 2]"},
 		"no time":                   {"-1", queue.Spec{}, "[0 0 0]"},
@@ -149,7 +152,11 @@ func TestMirror_ACopyOfAQueueExpiresWhatTheSourceHasDeleted(t *testing.T) {
 				sendEach(l.source, "q", "old", "old")
 				l.Pass(11 * time.Minute)
 				sendEach(l.source, "q", "young", "young")
-				l.create(".*")
+				copied := mirror.Spec{Topics: []string{".*"}}
+				if name == "no purges" {
+					copied.FollowPurges = mirror.NoPurges
+				}
+				l.createWith(definition.Source{}, copied)
 				l.Pass(time.Minute)
 				var starts []int64
 				for _, deleted := range []int64{0, 1, 3} { // the last may be a purge by mistake
