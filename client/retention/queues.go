@@ -1,11 +1,11 @@
 package retention
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/client"
@@ -21,17 +21,29 @@ type queues struct {
 	configs map[string]map[string]string // by name
 	reading map[string][]string          // their names, by topic
 	needed  offsets                      // the first that one of them has not finished
+	refusal int16                        // the first error code in a response, after which a queue may be missing
+}
+
+// NeededFrom returns the first offset that a queue has not finished, for each partition of the topics that a queue
+// reads. It fails if a broker has refused any part, because the caller would delete the jobs of a missed queue.
+func NeededFrom(ctx context.Context, kafka kmsg.Requestor, topics []string) (map[topicpartition.Name]int64, error) {
+	q, err := findQueues(ctx, kafka, topics)
+	if err != nil {
+		return nil, err
+	}
+	return q.needed, client.Refused("find the queues", q.refusal, nil)
 }
 
 // findQueues misses the queues that the user may not describe, so their jobs count as records that nothing holds.
-func findQueues(ctx context.Context, kafka *kgo.Client, topics []string) (queues, error) {
-	q := queues{map[string]map[string]string{}, map[string][]string{}, offsets{}}
+func findQueues(ctx context.Context, kafka kmsg.Requestor, topics []string) (queues, error) {
+	q := queues{configs: map[string]map[string]string{}, reading: map[string][]string{}, needed: offsets{}}
 	list := kmsg.ListGroupsRequest{TypesFilter: []string{"share"}}
 	queuewire.Put(&list.UnknownTags, queuewire.Using{Topics: topics})
 	listed, err := list.RequestWith(ctx, kafka)
 	if err != nil {
 		return q, err
 	}
+	q.refusal = listed.ErrorCode
 	var describe kmsg.DescribeConfigsRequest
 	for _, g := range listed.Groups {
 		if strings.EqualFold(g.GroupType, "share") {
@@ -47,6 +59,7 @@ func findQueues(ctx context.Context, kafka *kgo.Client, topics []string) (queues
 	}
 	var locate kmsg.DescribeShareGroupOffsetsRequest
 	for _, r := range described.Resources {
+		q.refusal = cmp.Or(q.refusal, r.ErrorCode)
 		configs := map[string]string{}
 		for _, c := range r.Configs {
 			if strings.HasPrefix(c.Name, queuewire.GroupPrefix) {
@@ -66,6 +79,7 @@ func findQueues(ctx context.Context, kafka *kgo.Client, topics []string) (queues
 		return q, err
 	}
 	for _, g := range located.Groups {
+		q.refusal = cmp.Or(q.refusal, g.ErrorCode)
 		for _, t := range g.Topics {
 			q.reading[t.Topic] = append(q.reading[t.Topic], g.GroupID)
 			for _, p := range t.Partitions {

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -16,13 +17,18 @@ import (
 	"sluice/addon/mirror/cursor"
 	"sluice/addon/mirror/plan"
 	"sluice/client"
+	"sluice/client/retention"
 	"sluice/protocol/ext/queuewire"
+	"sluice/protocol/topicpartition"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
 )
 
 // describedFor is how long a copy relies on the source's retention.
 const describedFor = 30 * time.Second
+
+// queuesTimeout is short, because the fetcher copies nothing while it waits for this cluster's coordinators.
+const queuesTimeout = 2 * time.Second
 
 // describeTopics asks for the source's retention, but only for the copies that have records which the source
 // has deleted, or a gap. The stored configs would not do: they have stand-ins for those that the source hides.
@@ -49,6 +55,39 @@ func (f *fetcher) describeTopics(ctx context.Context, copies []*partitionCopy) {
 			p.cursor.Described(p.retention(), p.sourceRetention, f.o.Clock.NowMs())
 		}
 	}
+	f.spareLocalJobs(ctx, due)
+}
+
+// spareLocalJobs lowers expiredTo to what the queues of this cluster have finished. The source deletes
+// without regard to a queue that exists only here.
+func (f *fetcher) spareLocalJobs(ctx context.Context, copies []*partitionCopy) {
+	copies = slices.DeleteFunc(copies, func(p *partitionCopy) bool { return p.cursor.ExpireTo(p.expiredTo) <= p.replica.LogStartOffset() })
+	if len(copies) == 0 {
+		return
+	}
+	needed, err := f.neededLocally(ctx, copies)
+	for _, p := range copies {
+		if err != nil { // the next description tries again
+			p.expiredTo = 0
+		} else if from, queued := needed[topicpartition.Of(p.name, p.Index)]; queued {
+			p.expiredTo = min(p.expiredTo, from)
+		}
+	}
+}
+
+func (f *fetcher) neededLocally(ctx context.Context, copies []*partitionCopy) (map[topicpartition.Name]int64, error) {
+	ctx, cancel := context.WithTimeout(ctx, queuesTimeout)
+	defer cancel()
+	local, _, err := f.o.Clients(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer local.Close()
+	var topics []string
+	for _, ofTopic := range byTopic(copies) {
+		topics = append(topics, ofTopic[0].name)
+	}
+	return retention.NeededFrom(ctx, local, topics)
 }
 
 // expiredTo returns the offset before which the records of a queue's own topic have expired if they are
@@ -56,7 +95,7 @@ func (f *fetcher) describeTopics(ctx context.Context, copies []*partitionCopy) {
 // has deleted them.
 func (f *fetcher) expiredTo(p *partitionCopy) int64 {
 	configs := f.o.Image().Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: p.name})
-	// A shared topic may have a backfill, which a purge by mistake would remove, and queues that only the copy has.
+	// A shared topic may have a backfill, which a purge by mistake would remove.
 	ownTopic := configs[queuewire.Owner] == p.name && configs["message.timestamp.type"] == "LogAppendTime"
 	ms, err := strconv.ParseInt(strings.TrimSpace(cmp.Or(configs[queuewire.KeepFinishedMs], configs["retention.ms"])), 10, 64)
 	if !ownTopic || !p.retention().Delete || err != nil || ms < 0 {

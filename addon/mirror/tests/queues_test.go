@@ -169,3 +169,24 @@ func TestMirror_ACopyOfAQueueExpiresWhatTheSourceHasDeleted(t *testing.T) {
 		})
 	}
 }
+
+func TestMirror_ACopyKeepsTheJobsOfAQueueThatTheSourceLacks(t *testing.T) {
+	t.Parallel()
+	runMirror(t, 1, func(l mirrorLink) {
+		startAfterAWhile := func() int64 {
+			l.Pass(2 * time.Minute)
+			return l.SumOf(l.Admin.ListStartOffsets(l.Context(), "q"))
+		}
+		l.source.Set(kmsg.ConfigResourceTypeBroker, "", "log.retention.ms", "600000")
+		l.source.CreateQueue(queue.Spec{Name: "q", Partitions: 1})
+		sendEach(l.source, "q", "a", "b")
+		l.create(".*")
+		l.Pass(time.Minute)
+		l.CreateQueue(queue.Spec{Name: "audit", Topic: "q", FromBeginning: true})
+		l.Pass(11 * time.Minute)
+		purgeBefore(l.source, "q", 2)
+		l.Equal(startAfterAWhile(), "0")
+		l.Take(l.Worker("audit", "q"), "a b", kgo.AckAccept)
+		l.Equal(startAfterAWhile(), "2")
+	})
+}
