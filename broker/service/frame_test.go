@@ -18,6 +18,7 @@ import (
 
 	"sluice/internal/clock"
 	"sluice/internal/wake"
+	"sluice/protocol/ext/owntopic"
 	"sluice/protocol/logrecord"
 	"sluice/replication/metadata"
 )
@@ -285,19 +286,22 @@ func playHandOver(t *testing.T, seed uint64) {
 	}
 }
 
-func TestOneBrokerThat_PassesOverThoseThatCannot(t *testing.T) {
+func TestOneBroker_PassesOverThoseThatCannot(t *testing.T) {
 	m := metadata.NewMachine(metadata.Settings{})
-	for id, rack := range []string{"unable", "fenced", "able", "able"} {
+	for id, rack := range []string{"kafka", "unable", "fenced", "able", "able"} {
 		registration := &logrecord.RegisterBrokerRecord{BrokerID: int32(id), Rack: &rack, Fenced: rack == "fenced"}
+		if rack != "kafka" {
+			registration.Features = []logrecord.FeatureRange{{Name: owntopic.SealFeature}}
+		}
 		if err := m.Replay(int64(id), registration); err != nil {
 			t.Fatal(err)
 		}
 	}
 	image := m.Publish(metadata.NoBroker).Next
-	where := OneBrokerThat(func(b *metadata.Broker) bool { return b.Rack != "unable" })
-	for id := range metadata.BrokerID(4) {
-		if where(image, id) != (id == 2) {
-			t.Errorf("broker %d has the turn: %t", id, where(image, id))
+	ifAble := OneBrokerThat(func(b *metadata.Broker) bool { return b.Rack == "able" || b.Rack == "fenced" })
+	for id := range metadata.BrokerID(5) {
+		if OneBroker(image, id) != (id == 1) || ifAble(image, id) != (id == 3) {
+			t.Errorf("broker %d has the turn: %t, and among the able: %t", id, OneBroker(image, id), ifAble(image, id))
 		}
 	}
 }

@@ -26,6 +26,7 @@ import (
 	"time"
 
 	"sluice/internal/clock"
+	"sluice/protocol/ext/owntopic"
 	"sluice/replication/metadata"
 )
 
@@ -54,11 +55,12 @@ type Service struct {
 // A Placement reports whether a node has a service's turn. At most one node has it in any image.
 type Placement func(image *metadata.Image, self metadata.BrokerID) bool
 
-// OneBroker chooses the active broker with the lowest ID.
-func OneBroker(image *metadata.Image, self metadata.BrokerID) bool {
-	active := image.ActiveBrokers()
-	return len(active) > 0 && active[0] == self
-}
+// OneBroker chooses the active broker with the lowest ID. During a migration it passes over those of Apache
+// Kafka, where the service would not run.
+var OneBroker = OneBrokerThat(func(b *metadata.Broker) bool {
+	_, isSluice := b.Features[owntopic.SealFeature]
+	return isSluice
+})
 
 // OneBrokerThat is OneBroker for a service that some brokers cannot run, because of their static settings.
 // Their registrations must say so, or the turn could go to one of them and the service would run nowhere.

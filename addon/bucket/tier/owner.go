@@ -24,12 +24,8 @@ import (
 // ClaimConfig is the config of catalog.Topic that holds the cluster's term.Claim.
 const ClaimConfig = owntopic.ClaimKey
 
-// MayWrite reports whether a broker can write to the store. One of Apache Kafka does not say, and counts as
-// able. Brokers that judged it otherwise would disagree about whose turn it is.
-func MayWrite(b *metadata.Broker) bool {
-	levels, says := b.Features[bucket.WriterFeature]
-	return !says || levels.Max > 0
-}
+// MayWrite reports whether a broker can write to the store. One of Apache Kafka cannot.
+func MayWrite(b *metadata.Broker) bool { return b.Features[bucket.WriterFeature].Max > 0 }
 
 // maxClaimSteps bounds the steps of settle. Each repeated step means that another broker has begun a term.
 const maxClaimSteps = 12
