@@ -125,6 +125,7 @@ func (p *planner) resource(k configKind) func(context.Context, setup.Resource) e
 		}
 		step := Step{Action: "update", Kind: k.noun, Name: r.Name, Detail: describeChanges(changes)}
 		step.Unverified = !slices.ContainsFunc(changes, func(c client.ConfigChange) bool { return c.Value == nil || !slices.Contains(secret, c.Name) })
+		step.exempts = k == topicKind && changeOf(k, r.Name, changes).Exempts()
 		p.add(r.Place, step, func(ctx context.Context, c *connection) error {
 			return topicschema.AlterConfigs(ctx, c.kafka, k.resource, k.onWire(r.Name), changes...)
 		})
@@ -181,12 +182,9 @@ func describeChanges(changes []client.ConfigChange) string {
 	return pairs(shown)
 }
 
-// noteChanges adds changes of configs to those whose losses the plan forecasts.
-func (p *planner) noteChanges(k configKind, name string, changes []client.ConfigChange) {
+func changeOf(k configKind, name string, changes []client.ConfigChange) retention.Change {
 	change := retention.Change{Source: k.source}
 	switch k {
-	case clientMetricsKind:
-		return
 	case topicKind:
 		change.Topic = name
 	case groupKind:
@@ -195,11 +193,37 @@ func (p *planner) noteChanges(k configKind, name string, changes []client.Config
 	for _, c := range changes {
 		change.Configs = append(change.Configs, kadm.AlterConfig{Name: c.Name, Op: kadm.IncrementalOp(c.Op), Value: c.Value})
 	}
-	if k == groupKind {
+	return change
+}
+
+// noteChanges adds changes of configs to those whose losses the plan forecasts.
+func (p *planner) noteChanges(k configKind, name string, changes []client.ConfigChange) {
+	switch change := changeOf(k, name, changes); k {
+	case clientMetricsKind:
+	case groupKind:
 		p.waits = append(p.waits, change)
+	default:
+		p.retentions[change.Topic] = append(p.retentions[change.Topic], change)
+	}
+}
+
+// exemptTopicsFirst puts the steps that exempt a topic before a change of the brokers' retention. Otherwise a
+// retention check between the two, or a failed step, would delete records that the file keeps. The cluster has
+// validated those steps with the brokers' present configs.
+func (p *planner) exemptTopicsFirst() {
+	if !slices.ContainsFunc(p.retentions[""], retention.Change.DecidesLimits) {
 		return
 	}
-	p.retentions[change.Topic] = append(p.retentions[change.Topic], change)
+	first := slices.IndexFunc(p.plan.Steps, func(s Step) bool { return s.Kind == brokerKind.noun })
+	var exempting, others []Step
+	for _, s := range p.plan.Steps[first:] {
+		if s.exempts {
+			exempting = append(exempting, s)
+		} else {
+			others = append(others, s)
+		}
+	}
+	p.plan.Steps = slices.Concat(p.plan.Steps[:first], exempting, others)
 }
 
 // plannedRetentions is a queue.Planned, so that one file can lengthen both a retention and a queue's delay.

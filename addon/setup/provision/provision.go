@@ -71,6 +71,7 @@ type Step struct {
 	run     func(context.Context, *connection) error
 	turn    turn
 	batched bool // it shares its request with the steps that overlap it
+	exempts bool // it frees an existing topic from a limit of the brokers' retention
 	// outcome, if set, is where run leaves a Detail that replaces the plan's forecast.
 	outcome *string
 }
@@ -179,6 +180,7 @@ func (c Cluster) Plan(ctx context.Context, f *setup.File, o Options) (*Plan, err
 			return nil, err
 		}
 	}
+	p.exemptTopicsFirst()
 	p.plan.Retention = retention.Check(ctx, p.Kafka, slices.Concat(append(slices.Collect(maps.Values(p.retentions)), p.waits)...)...)
 	return &p.plan, nil
 }

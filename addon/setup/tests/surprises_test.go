@@ -123,6 +123,37 @@ queues: [{name: q, topic: events}]`)
 	}
 }
 
+// A retention check may fall between two steps, and a later step may fail.
+func TestApply_NoStepExposesATopicToARetentionThatTheFileSparesIt(t *testing.T) {
+	t.Parallel()
+	const (
+		short, long   = "brokers: [{name: default, configs: {log.retention.ms: 1h}}]\n", "brokers: [{name: default, configs: {log.retention.ms: 90d}}]\n"
+		topicsFirst   = "[topic broker]"
+		brokersFirst  = "[broker topic]"
+		existingTopic = "topics: [{name: t, configs: {retention.ms: 30d}}]"
+	)
+	for file, want := range map[string]string{
+		short + "topics: [{name: t, configs: {retention.ms: -1}}]":                                                        topicsFirst,
+		short + "topics: [{name: t, configs: {retention.bytes: 1GiB}}]":                                                   topicsFirst,
+		short + "topics: [{name: t, configs: {cleanup.policy: compact}}]":                                                 topicsFirst,
+		short + "topics: [{name: t, configs: {" + queuewire.KeepUnfinished + ": true}}]":                                  topicsFirst,
+		long + "topics: [{name: t, configs: {retention.ms: null, retention.bytes: 1GiB}}]":                                brokersFirst,
+		long + "topics: [{name: t, configs: {cleanup.policy: delete}}]":                                                   brokersFirst,
+		long + "topics: [{name: t, configs: {" + queuewire.KeepUnfinished + ": false}}]":                                  brokersFirst,
+		"brokers: [{name: default, configs: {message.max.bytes: 2MB}}]\ntopics: [{name: t, configs: {retention.ms: -1}}]": brokersFirst,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w := startProvisioned(t, 1, "")
+			w.apply(existingTopic)
+			plan, err := w.plan(file)
+			w.Must(err)
+			var kinds []string
+			w.Must(plan.Apply(w.Context(), func(s provision.Step) { kinds = append(kinds, s.Kind) }))
+			w.Equal(fmt.Sprint(file, kinds), file+want)
+		})
+	}
+}
+
 func TestApply_TakesADeclaredDeadLetterTopicFromItsQueue(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
