@@ -128,6 +128,7 @@ var faults = []struct {
 		}
 		p, dir := int32(w.random.IntN(w.partitions)), n.paths()[w.random.IntN(len(n.paths()))]
 		n.turn(n.life, func() {
+			w.noteGapsOfMove(n, int(p))
 			w.note("node %d: partition %d is to be in %s: %v", n.id, p, dir, n.broker.set.MoveReplica(topicName, p, dir))
 		})
 	}},

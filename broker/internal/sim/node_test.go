@@ -63,7 +63,7 @@ type node struct {
 	inFlight           []inFlight
 	wounded            bool // it has lost unflushed data, and the cluster does not know yet
 
-	skipped []skipped // only grows, also across restarts; notingGaps adds to it
+	skipped []skipped // only grows, also across restarts; noteGaps adds to it
 }
 
 func (n *node) steadyMs() int64 { return n.world.nowMs + n.steadyAheadMs }

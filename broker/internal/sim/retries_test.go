@@ -31,14 +31,30 @@ type notingGaps struct {
 }
 
 func (l notingGaps) AppendFetched(f partition.Fetched, nowMs int64) (partition.Position, error) {
-	next := f.FetchOffset
-	for b, rest, err := record.Split(f.Batches); err == nil; b, rest, err = record.Split(rest) {
+	l.node.noteGaps(int(l.Index()), f.FetchOffset, f.Batches)
+	return l.Replica.AppendFetched(f, nowMs)
+}
+
+// noteGaps adds the offsets that are missing before each of the batches, and returns the offset after them.
+func (n *node) noteGaps(p int, next int64, batches []byte) int64 {
+	for b, rest, err := record.Split(batches); err == nil; b, rest, err = record.Split(rest) {
 		if b.BaseOffset() > next {
-			l.node.skipped = append(l.node.skipped, skipped{int(l.Index()), next, b.BaseOffset()})
+			n.skipped = append(n.skipped, skipped{p, next, b.BaseOffset()})
 		}
 		next = b.NextOffset()
 	}
-	return l.Replica.AppendFetched(f, nowMs)
+	return next
+}
+
+// noteGapsOfMove precedes a move to another log directory, which copies the log as compaction has left it.
+func (h *history) noteGapsOfMove(n *node, p int) {
+	r := n.broker.local(p)
+	if !h.harm.compacted || r == nil || !n.isObservable(r) {
+		return
+	}
+	for next := r.LogStartOffset(); next < r.LogEndOffset(); {
+		next = n.noteGaps(p, next, h.batches(n, p, r, next))
+	}
 }
 
 // retryLastBatches sends a new leader's log the acknowledged batches that a producer with five in flight
