@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"sluice/compat-tests/sluicetest"
 	"sluice/protocol/record"
 )
 
@@ -48,7 +49,7 @@ func (c *jobCluster) newKeyedLog(keys, valueBytes int) *keyedLog {
 	return log
 }
 
-// No share of the memory counts offsets, so the cleaner's offset map must fit beside them in every pass.
+// The cleaner's offset map must fit beside a coordinator's offsets in every pass.
 func TestCompactionBesideOffsets(t *testing.T) {
 	requireCgroup(t)
 	c := startJobCluster(t, "sluice", false, nil)
@@ -62,8 +63,8 @@ func TestCompactionBesideOffsets(t *testing.T) {
 	}
 	c.setConfig(tableTopic, "cleanup.policy", "compact")
 	log.awaitDirtyRatio(0)
-	if peak := procField(t, c.nodes[0].PID(), "status", "VmHWM") >> 10; peak > containerMiB {
-		t.Errorf("the node has used %d MiB", peak)
+	if peak := ownPeakMiB(t, c.nodes[0].brokerProcess.(*sluicetest.Process)); peak > containerMiB*15/16 {
+		t.Errorf("the node has used %d MiB beside its binary", peak)
 	}
 	log.check(keys + 1)
 }

@@ -10,8 +10,8 @@ import (
 const minRoomBytes = 8 << 20
 
 // makeRoom returns the most bytes that an offset map may take below the runtime's memory limit.
-// Task.MapBytes cannot tell, because no share of the memory counts offsets or transactions. Beside
-// those, a map of the full size would get a small node killed.
+// Task.MapBytes cannot tell, because no share of the memory counts garbage, ACLs or share sessions.
+// Beside those, a map of the full size would get a small node killed.
 func makeRoom(wanted int64) int64 {
 	limit := debug.SetMemoryLimit(-1)
 	small := max(limit/8, minRoomBytes)
