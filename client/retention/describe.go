@@ -95,13 +95,19 @@ func layersOf(configs []kadm.Config, builtIn bool) (l layers) {
 
 // brokerTimes returns a broker's retention times, if a change may uncover one. A topic's synonyms leave out
 // those in another unit.
-func brokerTimes(ctx context.Context, admin *kadm.Client, changes []Change) (times layers, _ error) {
+func brokerTimes(ctx context.Context, admin *kadm.Client, changes []Change) (layers, error) {
 	uncovers := func(a kadm.AlterConfig) bool {
 		return a.Op == kadm.DeleteConfig && slices.Contains(timeLimit.names, a.Name)
 	}
 	if !slices.ContainsFunc(changes, func(c Change) bool { return slices.ContainsFunc(c.Configs, uncovers) }) {
 		return nil, nil
 	}
+	all, err := brokerLayers(ctx, admin)
+	return slices.DeleteFunc(all, func(c kadm.ConfigSynonym) bool { return !slices.Contains(timeLimit.names, c.Key) }), err
+}
+
+// brokerLayers returns the layers of one broker, which stands for all.
+func brokerLayers(ctx context.Context, admin *kadm.Client) (l layers, _ error) {
 	brokers, err := admin.ListBrokers(ctx)
 	if err != nil || len(brokers) == 0 {
 		return nil, err
@@ -111,9 +117,9 @@ func brokerTimes(ctx context.Context, admin *kadm.Client, changes []Change) (tim
 		return nil, err
 	}
 	for _, c := range described[0].Configs {
-		if slices.Contains(timeLimit.names, c.Key) {
-			times = append(times, kadm.ConfigSynonym{Key: c.Key, Value: c.Value, Source: c.Source})
+		if slices.Contains(ruleConfigs, c.Key) {
+			l = append(append(l, kadm.ConfigSynonym{Key: c.Key, Value: c.Value, Source: c.Source}), c.Synonyms...)
 		}
 	}
-	return times, described[0].Err
+	return l, described[0].Err
 }

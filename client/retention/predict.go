@@ -44,7 +44,7 @@ type transition struct{ before, after limits }
 func Predict(ctx context.Context, kafka *kgo.Client, now time.Time, all ...Change) (losses []Loss, failure error) {
 	admin, byTopic := kadm.NewClient(kafka), map[string][]Change{} // the brokers' are under ""
 	for _, c := range all {
-		if c.DecidesLimits() {
+		if c.edits(ruleConfigs) {
 			byTopic[c.Topic] = append(byTopic[c.Topic], c)
 		}
 	}

@@ -64,30 +64,6 @@ func (c Change) edits(names []string) bool {
 	return slices.ContainsFunc(c.Configs, func(a kadm.AlterConfig) bool { return slices.Contains(names, a.Name) })
 }
 
-// DecidesLimits reports whether the change may alter what a topic deletes.
-func (c Change) DecidesLimits() bool { return c.edits(ruleConfigs) }
-
-// Exempts reports whether the change frees a topic from one of the brokers' limits, and returns it to none.
-func (c Change) Exempts() (exempts bool) {
-	for _, edit := range c.Configs {
-		if edit.Op != kadm.SetConfig {
-			if slices.Contains(ruleConfigs, edit.Name) {
-				return false
-			}
-			continue
-		}
-		switch edit.Name {
-		case "retention.ms", "retention.bytes":
-			exempts = true
-		case "cleanup.policy":
-			exempts = exempts || !strings.Contains(*edit.Value, "delete")
-		case queuewire.KeepUnfinished:
-			exempts = exempts || strings.EqualFold(*edit.Value, "true")
-		}
-	}
-	return exempts
-}
-
 // ruleConfigs are those that decide a topic's limits.
 var ruleConfigs = slices.Concat(timeLimit.names, sizeLimit.names, policy.names, []string{queuewire.KeepUnfinished, queuewire.KeepFinishedMs, mirror.FromWriteKey})
 

@@ -123,15 +123,47 @@ func (p *planner) resource(k configKind) func(context.Context, setup.Resource) e
 		if err != nil || len(changes) == 0 {
 			return err
 		}
-		step := Step{Action: "update", Kind: k.noun, Name: r.Name, Detail: describeChanges(changes)}
-		step.Unverified = !slices.ContainsFunc(changes, func(c client.ConfigChange) bool { return c.Value == nil || !slices.Contains(secret, c.Name) })
-		step.exempts = k == topicKind && changeOf(k, r.Name, changes).Exempts()
-		p.add(r.Place, step, func(ctx context.Context, c *connection) error {
-			return topicschema.AlterConfigs(ctx, c.kafka, k.resource, k.onWire(r.Name), changes...)
-		})
+		narrowing, err := p.narrowing(ctx, k, r.Name, changes)
+		if err != nil {
+			return err
+		}
+		for _, narrows := range []bool{false, true} {
+			part := slices.DeleteFunc(slices.Clone(changes), func(c client.ConfigChange) bool { return slices.Contains(narrowing, c.Name) != narrows })
+			if len(part) == 0 {
+				continue
+			}
+			step := Step{Action: "update", Kind: k.noun, Name: r.Name, Detail: describeChanges(part), narrows: narrows}
+			step.Unverified = !slices.ContainsFunc(part, func(c client.ConfigChange) bool { return c.Value == nil || !slices.Contains(secret, c.Name) })
+			p.add(r.Place, step, func(ctx context.Context, c *connection) error {
+				return topicschema.AlterConfigs(ctx, c.kafka, k.resource, k.onWire(r.Name), part...)
+			})
+		}
 		p.noteChanges(k, r.Name, changes)
 		return nil
 	}
+}
+
+// narrowing returns the names of the changes that lower a limit of the brokers' retention.
+func (p *planner) narrowing(ctx context.Context, k configKind, name string, changes []client.ConfigChange) ([]string, error) {
+	if k.resource != kmsg.ConfigResourceTypeBroker {
+		return nil, nil
+	}
+	return retention.Narrowing(ctx, p.Kafka, changeOf(k, name, changes))
+}
+
+// narrowLast moves the steps that lower the brokers' retention behind those of the topics and queues, which may
+// exempt some records from it. Otherwise a retention check in between, or a failed step, would delete those.
+func (p *planner) narrowLast() error {
+	var others, narrowing []Step
+	for _, s := range p.plan.Steps {
+		if s.narrows {
+			narrowing = append(narrowing, s)
+		} else {
+			others = append(others, s)
+		}
+	}
+	p.plan.Steps = append(append(p.plan.Steps[:0], others...), narrowing...)
+	return nil
 }
 
 // checkUnset refuses a null for a config that topics do not have. A broker accepts the deletion of any key, so
@@ -205,25 +237,6 @@ func (p *planner) noteChanges(k configKind, name string, changes []client.Config
 	default:
 		p.retentions[change.Topic] = append(p.retentions[change.Topic], change)
 	}
-}
-
-// exemptTopicsFirst puts the steps that exempt a topic before a change of the brokers' retention. Otherwise a
-// retention check between the two, or a failed step, would delete records that the file keeps. The cluster has
-// validated those steps with the brokers' present configs.
-func (p *planner) exemptTopicsFirst() {
-	if !slices.ContainsFunc(p.retentions[""], retention.Change.DecidesLimits) {
-		return
-	}
-	first := slices.IndexFunc(p.plan.Steps, func(s Step) bool { return s.Kind == brokerKind.noun })
-	var exempting, others []Step
-	for _, s := range p.plan.Steps[first:] {
-		if s.exempts {
-			exempting = append(exempting, s)
-		} else {
-			others = append(others, s)
-		}
-	}
-	p.plan.Steps = slices.Concat(p.plan.Steps[:first], exempting, others)
 }
 
 // plannedRetentions is a queue.Planned, so that one file can lengthen both a retention and a queue's delay.

@@ -71,7 +71,7 @@ type Step struct {
 	run     func(context.Context, *connection) error
 	turn    turn
 	batched bool // it shares its request with the steps that overlap it
-	exempts bool // it frees an existing topic from a limit of the brokers' retention
+	narrows bool // it lowers a limit of the brokers' retention
 	// outcome, if set, is where run leaves a Detail that replaces the plan's forecast.
 	outcome *string
 }
@@ -142,8 +142,8 @@ func (c Cluster) Plan(ctx context.Context, f *setup.File, o Options) (*Plan, err
 	p.readBatches(ctx)
 	p.passwords = p.testPasswords(ctx)
 	// Imports precede the registry's configs, which could rewrite or redirect them, and other schemas
-	// precede its modes, except one that ends READONLY. Brokers' defaults precede the topics that they shape.
-	// Records follow their schemas, and the queues that start at a topic's end. Quotas and ACLs come last,
+	// precede its modes, except one that ends READONLY. Brokers' defaults precede the topics that they shape,
+	// unless they delete more. Records follow their schemas, and the queues that start at a topic's end. Quotas and ACLs come last,
 	// because they could hold back the user who applies the file. An ACL is deleted once its replacement
 	// exists, and one of the cluster at the very end, since it may be the right to delete the others.
 	var work []func() error
@@ -166,6 +166,7 @@ func (c Cluster) Plan(ctx context.Context, f *setup.File, o Options) (*Plan, err
 	work = planEach(ctx, p, work, f.Topics, overlapping(p, p.topic, topicTurn))
 	work = planEach(ctx, p, work, f.Queues, overlapping(p, p.queue, queueTurn))
 	work = planEach(ctx, p, work, f.Queues, overlapping(p, p.deadLetterQueue(f.Queues), deadLetterTurn))
+	work = append(work, p.narrowLast)
 	work = planEach(ctx, p, work, f.Topics, overlapping(p, p.topicSeeds, topicTurn))
 	work = planEach(ctx, p, work, f.Queues, overlapping(p, p.queueSeeds, queueTurn))
 	work = planEach(ctx, p, work, f.Mirrors, p.mirror)
@@ -180,7 +181,6 @@ func (c Cluster) Plan(ctx context.Context, f *setup.File, o Options) (*Plan, err
 			return nil, err
 		}
 	}
-	p.exemptTopicsFirst()
 	p.plan.Retention = retention.Check(ctx, p.Kafka, slices.Concat(append(slices.Collect(maps.Values(p.retentions)), p.waits)...)...)
 	return &p.plan, nil
 }

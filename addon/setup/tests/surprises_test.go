@@ -124,32 +124,35 @@ queues: [{name: q, topic: events}]`)
 }
 
 // A retention check may fall between two steps, and a later step may fail.
-func TestApply_NoStepExposesATopicToARetentionThatTheFileSparesIt(t *testing.T) {
+func TestApply_RaisesTheBrokersRetentionFirstAndLowersItLast(t *testing.T) {
 	t.Parallel()
-	const (
-		short, long   = "brokers: [{name: default, configs: {log.retention.ms: 1h}}]\n", "brokers: [{name: default, configs: {log.retention.ms: 90d}}]\n"
-		topicsFirst   = "[topic broker]"
-		brokersFirst  = "[broker topic]"
-		existingTopic = "topics: [{name: t, configs: {retention.ms: 30d}}]"
-	)
-	for file, want := range map[string]string{
-		short + "topics: [{name: t, configs: {retention.ms: -1}}]":                                                        topicsFirst,
-		short + "topics: [{name: t, configs: {retention.bytes: 1GiB}}]":                                                   topicsFirst,
-		short + "topics: [{name: t, configs: {cleanup.policy: compact}}]":                                                 topicsFirst,
-		short + "topics: [{name: t, configs: {" + queuewire.KeepUnfinished + ": true}}]":                                  topicsFirst,
-		long + "topics: [{name: t, configs: {retention.ms: null, retention.bytes: 1GiB}}]":                                brokersFirst,
-		long + "topics: [{name: t, configs: {cleanup.policy: delete}}]":                                                   brokersFirst,
-		long + "topics: [{name: t, configs: {" + queuewire.KeepUnfinished + ": false}}]":                                  brokersFirst,
-		"brokers: [{name: default, configs: {message.max.bytes: 2MB}}]\ntopics: [{name: t, configs: {retention.ms: -1}}]": brokersFirst,
+	const first, last, both = "[broker topic queue]", "[topic queue broker]", "[broker topic queue broker]"
+	for _, c := range []struct{ before, after, want string }{
+		{"", "log.retention.ms: 1h", last},
+		{"", "log.retention.ms: 7d", last},
+		{"", "log.retention.ms: 90d", first},
+		{"", "log.retention.ms: -1", first},
+		{"log.retention.ms: -1", "log.retention.ms: 90d", last},
+		{"log.retention.ms: -1", "log.retention.ms: null", last},
+		{"log.retention.ms: 1h", "log.retention.ms: null", first},
+		{"", "log.retention.bytes: 1GiB", last},
+		{"log.retention.bytes: 1GiB", "log.retention.bytes: null", first},
+		{"", "log.cleanup.policy: compact", last},
+		{"log.cleanup.policy: 'compact,delete'", "log.cleanup.policy: delete", first},
+		{"", "log.retention.ms: 90d, log.retention.bytes: 1GiB", both},
+		{"", "log.retention.ms: 1h, message.max.bytes: 2MB", both},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			w := startProvisioned(t, 1, "")
-			w.apply(existingTopic)
+			file := "{brokers: [{name: default, configs: {%s}}], topics: [{name: t, configs: {retention.ms: %s}}], queues: [%s]}"
+			w.apply(fmt.Sprintf(file, c.before, "30d", ""))
+			file = fmt.Sprintf(file, c.after, "40d", "{name: q}")
 			plan, err := w.plan(file)
 			w.Must(err)
 			var kinds []string
 			w.Must(plan.Apply(w.Context(), func(s provision.Step) { kinds = append(kinds, s.Kind) }))
-			w.Equal(fmt.Sprint(file, kinds), file+want)
+			w.Equal(fmt.Sprint(c, " ", kinds), fmt.Sprint(c, " ", c.want))
+			w.equal(w.apply(file), "")
 		})
 	}
 }
