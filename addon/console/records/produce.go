@@ -27,6 +27,9 @@ func produce(c *call.Call, q production) (KafkaRecord, error) {
 	if err := call.RefuseManaged(q.Topic); err != nil {
 		return KafkaRecord{}, err
 	}
+	if q.lacksBytes() {
+		return KafkaRecord{}, call.BadRequest("A key or value needs the field base64, unless it is null.")
+	}
 	t, err := c.TopicMetadata(q.Topic)
 	if err == nil {
 		err = checkPartition(t, q.Partition)

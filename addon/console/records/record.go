@@ -3,6 +3,7 @@ package records
 import (
 	"bytes"
 	"math"
+	"slices"
 	"net/http"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -104,6 +105,12 @@ type RecordContent struct {
 	Key     *payload `json:"key"`
 	Value   *payload `json:"value"`
 	Headers []header `json:"headers" doc:"Empty in a preview."`
+}
+
+// lacksBytes reports whether a part is neither null nor has its bytes. It would be stored as an empty one.
+func (r RecordContent) lacksBytes() bool {
+	lacks := func(p *payload) bool { return p != nil && p.Base64 == nil }
+	return lacks(r.Key) || lacks(r.Value) || slices.ContainsFunc(r.Headers, func(h header) bool { return lacks(h.Value) })
 }
 
 type KafkaRecord struct {

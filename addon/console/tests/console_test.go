@@ -117,6 +117,9 @@ func TestRefusalsNameTheirCause(t *testing.T) {
 	t.Parallel()
 	withCluster(t, nil, func(c consoleWorld) {
 		c.expect(1, `POST topic?topic=t {"configs":{"cleanup.policy":"compact"}}`, 200)
+		for _, body := range []string{`{"key":{}}`, `{"value":{"text":"a"}}`, `{"headers":[{"key":"h","value":{"text":"a"}}]}`} {
+			c.expect(1, "POST record?topic=t "+body, 400, "needs the field base64")
+		}
 		c.expect(1, `POST record?topic=t {"value":{"base64":""}}`, 400, "INVALID_RECORD", "needs a key")
 		c.expect(1, "DELETE records?topic=t", 400, "POLICY_VIOLATION", "cleanup.policy")
 		c.expect(1, "GET configs?kind=broker&name=99", 404, "Broker 99 is not running")
