@@ -45,7 +45,7 @@ func (r release) lacksUnfinishedMarks() bool {
 
 // lacksJournal reports whether the release has no journal, and skips no schema IDs when a mirror starts.
 func (r release) lacksJournal() bool {
-	return r.lacksUnfinishedMarks() || slices.ContainsFunc([]string{"7b7b91e5", "1d22ac96", "917ad776"}, func(revision string) bool {
+	return r.lacksUnfinishedMarks() || slices.ContainsFunc([]string{"7b7b91e5", "be6d9d59", "1d22ac96", "917ad776"}, func(revision string) bool {
 		return strings.HasPrefix(r.revision, revision)
 	})
 }
