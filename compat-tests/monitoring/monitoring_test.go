@@ -57,7 +57,8 @@ func TestPrometheusScrapesACluster(t *testing.T) {
 	cluster := sluicetest.NewCluster(t, sluicetest.Layout{Hosts: hosts, Properties: []string{
 		"offsets.topic.replication.factor=2", "share.coordinator.state.topic.replication.factor=2",
 		"offsets.topic.num.partitions=2", "share.coordinator.state.topic.num.partitions=2",
-		"default.replication.factor=1", // so that the loss of a broker takes partitions offline
+		"default.replication.factor=1",            // so that the loss of a broker takes partitions offline
+		"share.coordinator.state.topic.min.isr=2", // and leaves others below their minimum
 		// Some alerts use metrics that exist only for a tiered topic.
 		"sluice.tiered.storage=file://" + t.TempDir(),
 		"rlmm.config.remote.log.metadata.topic.replication.factor=2", "rlmm.config.remote.log.metadata.topic.num.partitions=2",

@@ -354,3 +354,19 @@ tests:
       - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
         eval_time: 30m
         exp_samples: [{labels: '{alertname="SluiceMetricsLackNames",cluster="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_disk_slow{cluster="ok"}', values: 0x28 1 0}
+      - {series: 'sluice_disk_slow{cluster="bad"}', values: 0x27 1 1 1}
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="SluiceDiskSlow",cluster="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_disk_handed_over{cluster="ok"}', values: 1 0x29}
+      - {series: 'sluice_disk_handed_over{cluster="bad"}', values: 0x24 1 0x4}
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="SluiceDiskHandedOver",cluster="bad"}', value: 1}]
