@@ -3,8 +3,8 @@ package records
 import (
 	"bytes"
 	"math"
-	"slices"
 	"net/http"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
