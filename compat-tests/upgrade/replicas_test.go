@@ -54,7 +54,7 @@ func TestWayBackAtEachSize(t *testing.T) {
 		run("topic create wide --partitions 5")
 		goBackAndReturn(5)
 
-		run("cluster drain 4 5")
+		run("cluster drain 4 5 --max-disk-percent 100") // the brokers share the host's disk, however full
 		for id, node := range map[string]*sluicetest.Process{"4": all[3], "5": all[4]} {
 			node.Stop()
 			run("cluster unregister " + id)
