@@ -58,7 +58,7 @@ type Placement func(image *metadata.Image, self metadata.BrokerID) bool
 // OneBroker chooses the active broker with the lowest ID. During a migration it passes over those of Apache
 // Kafka, where the service would not run.
 var OneBroker = OneBrokerThat(func(b *metadata.Broker) bool {
-	_, isSluice := b.Features[owntopic.SealFeature]
+	_, isSluice := b.Features[owntopic.SealFeature] // every Sluice broker registers it
 	return isSluice
 })
 

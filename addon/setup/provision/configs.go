@@ -162,7 +162,7 @@ func (p *planner) narrowLast() error {
 			others = append(others, s)
 		}
 	}
-	p.plan.Steps = append(append(p.plan.Steps[:0], others...), narrowing...)
+	p.plan.Steps = append(append([]Step{}, others...), narrowing...) // never nil, so that JSON shows a list
 	return nil
 }
 

@@ -143,9 +143,10 @@ func (c Cluster) Plan(ctx context.Context, f *setup.File, o Options) (*Plan, err
 	p.passwords = p.testPasswords(ctx)
 	// Imports precede the registry's configs, which could rewrite or redirect them, and other schemas
 	// precede its modes, except one that ends READONLY. Brokers' defaults precede the topics that they shape,
-	// unless they delete more. Records follow their schemas, and the queues that start at a topic's end. Quotas and ACLs come last,
-	// because they could hold back the user who applies the file. An ACL is deleted once its replacement
-	// exists, and one of the cluster at the very end, since it may be the right to delete the others.
+	// unless they delete more. Records follow their schemas, and the queues that start at a topic's end.
+	// Quotas and ACLs come last, because they could hold back the user who applies the file. An ACL is
+	// deleted once its replacement exists, and one of the cluster at the very end, since it may be the
+	// right to delete the others.
 	var work []func() error
 	work = planEach(ctx, p, work, f.Registry, inRegistry(p, p.endReadOnly, scopeTurn))
 	work = planEach(ctx, p, work, imports.kept, inRegistry(p, p.importSchema(imports), schemaTurn))
