@@ -3,6 +3,7 @@ package retention
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
 	"strings"
 
@@ -24,14 +25,28 @@ type queues struct {
 	refusal int16                        // the first error code in a response, after which a queue may be missing
 }
 
-// NeededFrom returns the first offset that a queue has not finished, for each partition of the topics that a queue
-// reads. It fails if a broker has refused any part, because the caller would delete the jobs of a missed queue.
-func NeededFrom(ctx context.Context, kafka kmsg.Requestor, topics []string) (map[topicpartition.Name]int64, error) {
-	q, err := findQueues(ctx, kafka, topics)
-	if err != nil {
-		return nil, err
+// Needs is what the queues have not finished. With the zero value, they may need every record.
+type Needs struct {
+	known bool
+	first offsets
+}
+
+// From returns the offset below which no queue needs a record of a partition.
+func (n Needs) From(partition topicpartition.Name) int64 {
+	if first, queued := n.first[partition]; queued || !n.known {
+		return first
 	}
-	return q.needed, client.Refused("find the queues", q.refusal, nil)
+	return math.MaxInt64
+}
+
+// FindNeeds asks the queues that read some topics. It fails if a broker has refused any part, because the caller
+// would delete the jobs of a missed queue.
+func FindNeeds(ctx context.Context, kafka kmsg.Requestor, topics []string) (Needs, error) {
+	q, err := findQueues(ctx, kafka, topics)
+	if err := cmp.Or(err, client.Refused("find the queues", q.refusal, nil)); err != nil {
+		return Needs{}, err
+	}
+	return Needs{known: true, first: q.needed}, nil
 }
 
 // findQueues misses the queues that the user may not describe, so their jobs count as records that nothing holds.

@@ -3,6 +3,7 @@ package retention
 import (
 	"context"
 	"errors"
+	"math"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -32,14 +33,16 @@ func (c oneQueue) Request(_ context.Context, request kmsg.Request) (kmsg.Respons
 	return &kmsg.DescribeShareGroupOffsetsResponse{Groups: []kmsg.DescribeShareGroupOffsetsResponseGroup{{ErrorCode: code, GroupID: "q", Topics: topics}}}, nil
 }
 
-func TestNeededFrom_FailsIfAQueueMayBeMissing(t *testing.T) {
-	needed, err := NeededFrom(t.Context(), oneQueue{}, []string{"t"})
-	if err != nil || needed[topicpartition.Of("t", 0)] != 7 {
-		t.Errorf("without a refusal: %v, %v", needed, err)
+func TestFindNeeds_KeepsEveryRecordIfAQueueMayBeMissing(t *testing.T) {
+	queued, other := topicpartition.Of("t", 0), topicpartition.Of("other", 0)
+	needs, err := FindNeeds(t.Context(), oneQueue{}, []string{"t", "other"})
+	if err != nil || needs.From(queued) != 7 || needs.From(other) != math.MaxInt64 {
+		t.Errorf("without a refusal: %v, %v", needs, err)
 	}
 	for _, key := range []kmsg.Key{kmsg.ListGroups, kmsg.DescribeConfigs, kmsg.DescribeShareGroupOffsets} {
-		if _, err := NeededFrom(t.Context(), oneQueue{key}, []string{"t"}); !errors.Is(err, kerr.CoordinatorLoadInProgress) {
-			t.Errorf("%s is refused: %v", key.Name(), err)
+		needs, err := FindNeeds(t.Context(), oneQueue{key}, []string{"t", "other"})
+		if !errors.Is(err, kerr.CoordinatorLoadInProgress) || needs.From(queued) != 0 || needs.From(other) != 0 {
+			t.Errorf("%s is refused: %v, %v", key.Name(), needs, err)
 		}
 	}
 }

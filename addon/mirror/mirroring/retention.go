@@ -65,29 +65,28 @@ func (f *fetcher) spareLocalJobs(ctx context.Context, copies []*partitionCopy) {
 	if len(copies) == 0 {
 		return
 	}
-	needed, err := f.neededLocally(ctx, copies)
+	needs, err := f.localNeeds(ctx, copies)
+	if err != nil && ctx.Err() == nil {
+		f.o.Log.Warn("mirror cannot find this cluster's queues; it keeps expired jobs, and will retry", zap.String("mirror", f.copier.name), zap.Error(err))
+	}
 	for _, p := range copies {
-		if err != nil { // the next description tries again
-			p.expiredTo = 0
-		} else if from, queued := needed[topicpartition.Of(p.name, p.Index)]; queued {
-			p.expiredTo = min(p.expiredTo, from)
-		}
+		p.expiredTo = min(p.expiredTo, needs.From(topicpartition.Of(p.name, p.Index)))
 	}
 }
 
-func (f *fetcher) neededLocally(ctx context.Context, copies []*partitionCopy) (map[topicpartition.Name]int64, error) {
+func (f *fetcher) localNeeds(ctx context.Context, copies []*partitionCopy) (retention.Needs, error) {
 	ctx, cancel := context.WithTimeout(ctx, queuesTimeout)
 	defer cancel()
 	local, _, err := f.o.Clients(ctx)
 	if err != nil {
-		return nil, err
+		return retention.Needs{}, err
 	}
 	defer local.Close()
 	var topics []string
 	for _, ofTopic := range byTopic(copies) {
 		topics = append(topics, ofTopic[0].name)
 	}
-	return retention.NeededFrom(ctx, local, topics)
+	return retention.FindNeeds(ctx, local, topics)
 }
 
 // expiredTo returns the offset before which the records of a queue's own topic have expired if they are
