@@ -22,12 +22,14 @@ def __getattr__(name: str) -> object:
 
 def binary() -> str:
     """Return the path of the installed sluice binary, or else its name for a search of the PATH."""
-    for file in files("sluice-kafka") or []:
-        if file.name in ("sluice", "sluice.exe"):
-            # `pip install --target` moves the binary beside the package, but records its former place.
-            for path in (Path(__file__).parent.parent / file.parent.name / file.name, Path(str(file.locate()))):
-                if path.is_file():
-                    return str(path)
+    names = ("sluice", "sluice.exe")
+    # `pip install --target` moves the binary beside the package, but records its former place, which
+    # Python 3.12 and later then leave out of the files.
+    moved = [Path(__file__).parent.parent / folder / name for folder in ("bin", "Scripts") for name in names]
+    recorded = [Path(str(file.locate())) for file in files("sluice-kafka") or [] if file.name in names]
+    for path in moved + recorded:
+        if path.is_file():
+            return str(path)
     return "sluice"
 
 
