@@ -2,6 +2,7 @@ package requestjson
 
 import (
 	"encoding/json"
+	"encoding/json/jsontext"
 	"fmt"
 	"testing"
 )
@@ -22,6 +23,7 @@ var cases = map[string]string{ // an empty result is a refusal
 	`{"number":"4294967297"}`:                           "",
 	`{"flag":"yes"}`:                                    "",
 	`{"texts":{"a":{}}}`:                                "",
+	"{\"\x9c\":\"\"}":                                   "",
 	`[]`:                                                "",
 }
 
@@ -37,7 +39,7 @@ func TestUnmarshal(t *testing.T) {
 	}
 }
 
-// Converting never changes what the standard library can decode.
+// Converting never changes what the standard library can decode without replacing a character.
 func FuzzConvert(f *testing.F) {
 	for text := range cases {
 		f.Add([]byte(text))
@@ -45,7 +47,8 @@ func FuzzConvert(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		var got, want body
 		err := Unmarshal(data, &got)
-		if json.Unmarshal(data, &want) == nil && (err != nil || string(encode(got)) != string(encode(want))) {
+		isUnicode := jsontext.Value(data).IsValid(jsontext.AllowDuplicateNames(true))
+		if isUnicode && json.Unmarshal(data, &want) == nil && (err != nil || string(encode(got)) != string(encode(want))) {
 			t.Errorf("got %s, %v", encode(got), err)
 		}
 	})
