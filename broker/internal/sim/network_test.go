@@ -16,6 +16,8 @@ type links struct {
 	rejected    map[link]bool // a firewall refuses the connections
 	punctual    bool          // no message is late
 	latencyMs   int64         // added to every message
+	// closed has the links on which a request has timed out. If it is nil, a request needs no connection.
+	closed map[link]bool
 	// observe is called for each response that a node sends. May be nil.
 	observe func(by listenerKind, request kmsg.Request, responseBytes int)
 }
@@ -123,11 +125,27 @@ func (w *world) request(from int, to *node, by listenerKind, request kmsg.Reques
 			})
 		})
 	}
-	w.send(there, func() { arrive(true) })
-	if from != to.id && w.chance(w.links.twice) {
-		w.after(w.between(0, 600), func() { w.send(there, func() { arrive(false) }) })
+	if w.links.connect(there, back) {
+		w.send(there, func() { arrive(true) })
+		if from != to.id && w.chance(w.links.twice) {
+			w.after(w.between(0, 600), func() { w.send(there, func() { arrive(false) }) })
+		}
 	}
-	w.after(timeoutMs, func() { answer(nil, errTimedOut) })
+	w.after(timeoutMs, func() {
+		if !done && w.links.closed != nil {
+			w.links.closed[there] = true
+		}
+		answer(nil, errTimedOut)
+	})
+}
+
+// connect reports whether a request has a connection. A timeout closes it, and a new one needs both directions.
+// Otherwise a node that hears nobody could deliver any number of heartbeats.
+func (l *links) connect(there, back link) bool {
+	if !l.cut[back] {
+		delete(l.closed, there)
+	}
+	return !l.closed[there]
 }
 
 // inFlight is a request that has reached a node.

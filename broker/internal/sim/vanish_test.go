@@ -192,6 +192,7 @@ func TestVanish_OneWayPartition_DoesNotFlap(t *testing.T) {
 		forSeeds(t, name, func(w *world) error {
 			_, epoch := w.activeController()
 			n, fencings := w.bystander(), w.fencings()
+			w.links.closed = map[link]bool{}
 			for _, other := range w.nodes {
 				w.links.cut[cut(w, n, other)] = true
 			}
