@@ -57,10 +57,13 @@ func TestApply_ToKafka(t *testing.T) {
 		t.Errorf("%d records, want %d", got, records)
 	}
 	_, exported, _ := strings.Cut(sluice("export"), "topics:")
-	for _, path := range []string{file, write("exported.yaml", fmt.Sprint("topics:", exported))} {
-		if got := sluice("apply", path); got != "nothing to change\n" {
-			t.Errorf("%s again: %s", path, got)
-		}
+	// A listener without SCRAM cannot tell whether the password has changed, so each run sets it.
+	if got := sluice("apply", file); !strings.HasPrefix(got, "update user shop: the password") || !strings.HasSuffix(got, "\napplied 1 change\n") {
+		t.Errorf("the file again: %s", got)
+	}
+	got := sluice("apply", write("exported.yaml", fmt.Sprint("topics:", exported)))
+	if !strings.Contains(got, "user shop keeps its password") || !strings.HasSuffix(got, "\nnothing to change\n") {
+		t.Errorf("the export: %s", got)
 	}
 
 	// Kafka's export gives an empty Sluice the same cluster.
