@@ -32,8 +32,8 @@ func TestSlowDisk(t *testing.T) {
 	payload := make([]byte, 64<<10)
 	rand.Read(payload)
 
-	settle(t, c.admin)
-	before := leaderChanges(t, adm)
+	active := settle(t, c.admin)
+	before := leaderChanges(t, c.admin, active)
 	c.devices[0].setSpeed(speed{flush: 50 * time.Millisecond, perMiB: 100 * time.Millisecond})
 	for round, began := 0, time.Now(); time.Since(began) < *slowDiskFor; round++ {
 		next := time.After(30 * time.Second)
@@ -51,7 +51,7 @@ func TestSlowDisk(t *testing.T) {
 			t.Fatal(err)
 		}
 		<-next
-		if changes := leaderChanges(t, adm) - before; changes > 0 {
+		if changes := leaderChanges(t, c.admin, active) - before; changes > 0 {
 			t.Fatalf("after %v, leaders have changed %d times", time.Since(began).Round(time.Second), changes)
 		}
 	}

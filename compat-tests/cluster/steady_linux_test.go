@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/compat-tests/sluicetest"
@@ -47,14 +47,15 @@ func saturate(t *testing.T) (undo func()) {
 }
 
 // leaderChanges returns the sum of the topic's leader epochs. Each broker leads one partition, so every
-// fencing raises it.
-func leaderChanges(t *testing.T, adm *kadm.Client) (sum int32) {
+// fencing raises it. It asks the active controller, because a node that was just cut off has old metadata.
+func leaderChanges(t *testing.T, cl *kgo.Client, active int) (sum int32) {
 	t.Helper()
-	metadata, err := adm.Metadata(t.Context(), topic)
+	request := kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new(topic)}}}
+	metadata, err := cl.Broker(active+1).RetriableRequest(t.Context(), &request)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, p := range metadata.Topics[topic].Partitions {
+	for _, p := range metadata.(*kmsg.MetadataResponse).Topics[0].Partitions {
 		sum += p.LeaderEpoch
 	}
 	return sum
@@ -72,7 +73,6 @@ func TestSteady(t *testing.T) {
 		hosts[i].Records = newStallableVolume(t)
 	}
 	n := begin(t, sluicetest.Layout{Hosts: hosts, Properties: replicated})
-	adm := kadm.NewClient(n.client)
 	stall := func(node int) func() {
 		run(t, "fsfreeze", "--freeze", hosts[node].Records)
 		return func() { run(t, "fsfreeze", "--unfreeze", hosts[node].Records) }
@@ -99,15 +99,15 @@ func TestSteady(t *testing.T) {
 		{"the active controller is cut off", 5, 1, true, func(active, _ int) func() { return network.unplug(t, active) }},
 	} {
 		active := settle(t, n.client)
-		before := leaderChanges(t, adm)
+		before := leaderChanges(t, n.client, active)
 		func() {
 			defer c.disturb(active, (active+1)%3)()
 			time.Sleep(time.Duration(c.seconds) * time.Second)
 		}()
 		n.awaitProgress(t)
 		n.awaitSync(t)
-		fencings := leaderChanges(t, adm) - before
-		elected := settle(t, n.client) != active
+		next := settle(t, n.client)
+		fencings, elected := leaderChanges(t, n.client, next)-before, next != active
 		t.Logf("%s: %d fencings; another active controller: %v", c.name, fencings, elected)
 		if fencings != c.fencings || elected != c.elects {
 			t.Errorf("%s: want %d and %v", c.name, c.fencings, c.elects)
