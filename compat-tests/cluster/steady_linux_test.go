@@ -47,11 +47,11 @@ func saturate(t *testing.T) (undo func()) {
 }
 
 // leaderChanges returns the sum of the topic's leader epochs. Each broker leads one partition, so every
-// fencing raises it. It asks the active controller, because a node that was just cut off has old metadata.
-func leaderChanges(t *testing.T, cl *kgo.Client, active int) (sum int32) {
+// fencing raises it. It asks the given node (from 0), because one that was just cut off has old metadata.
+func leaderChanges(t *testing.T, cl *kgo.Client, node int) (sum int32) {
 	t.Helper()
 	request := kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new(topic)}}}
-	metadata, err := cl.Broker(active+1).RetriableRequest(t.Context(), &request)
+	metadata, err := cl.Broker(node+1).RetriableRequest(t.Context(), &request)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -99,15 +99,16 @@ func TestSteady(t *testing.T) {
 		{"the active controller is cut off", 5, 1, true, func(active, _ int) func() { return network.unplug(t, active) }},
 	} {
 		active := settle(t, n.client)
-		before := leaderChanges(t, n.client, active)
+		other, bystander := (active+1)%3, (active+2)%3
+		before := leaderChanges(t, n.client, bystander)
 		func() {
-			defer c.disturb(active, (active+1)%3)()
+			defer c.disturb(active, other)()
 			time.Sleep(time.Duration(c.seconds) * time.Second)
 		}()
 		n.awaitProgress(t)
 		n.awaitSync(t)
-		next := settle(t, n.client)
-		fencings, elected := leaderChanges(t, n.client, next)-before, next != active
+		fencings := leaderChanges(t, n.client, bystander) - before // before settle elects the preferred leaders
+		elected := settle(t, n.client) != active
 		t.Logf("%s: %d fencings; another active controller: %v", c.name, fencings, elected)
 		if fencings != c.fencings || elected != c.elects {
 			t.Errorf("%s: want %d and %v", c.name, c.fencings, c.elects)
