@@ -157,9 +157,10 @@ func TestProduce_WaitsWithoutItsRecords(t *testing.T) {
 		for i := range clients {
 			clients[i] = w.dial()
 		}
+		clients[0].send(q) // the first also allocates what all later ones reuse
 		before := collected()
 		var after int64
-		for _, c := range clients {
+		for _, c := range clients[1:] {
 			c.send(q)
 			after = collected()
 		}
