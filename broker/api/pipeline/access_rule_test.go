@@ -96,3 +96,47 @@ func TestReportScreened_LeavesAHangupAlone(t *testing.T) {
 		t.Errorf("got %+v", reply)
 	}
 }
+
+func TestScreened_RemovesDeniedEntriesAndReportsThem(t *testing.T) {
+	rule := Screened(func(_ *Context, request *kmsg.DeleteGroupsRequest) func(*kmsg.DeleteGroupsResponse) {
+		request.Groups = []string{"allowed"}
+		return func(response *kmsg.DeleteGroupsResponse) {
+			response.Groups = append(response.Groups, kmsg.DeleteGroupsResponseGroup{Group: "denied"})
+		}
+	}, "DELETE on each group")
+	c := anonymousClient(secured(t))
+	c.row = new(Row{}.Requiring(rule, rule))
+	request, response := &kmsg.DeleteGroupsRequest{Groups: []string{"allowed", "denied"}}, new(kmsg.DeleteGroupsResponse)
+	if _, handled := checkAccess(c, inbound{request: request}); handled || !slices.Equal(request.Groups, []string{"allowed"}) {
+		t.Fatalf("handled %v, and left %q for the handler", handled, request.Groups)
+	}
+	var path replyPath
+	reportScreened(c, Respond(response), path)
+	if len(response.Groups) != 1 || response.Groups[0].Group != "denied" {
+		t.Errorf("the response has %+v", response.Groups)
+	}
+}
+
+func TestRefusedBy_BuildsTheDenial(t *testing.T) {
+	rule := OnCluster(acl.Alter).RefusedBy(func(_ kmsg.Request, code int16, _ *string) kmsg.Response {
+		return &kmsg.DeleteGroupsResponse{Groups: []kmsg.DeleteGroupsResponseGroup{{ErrorCode: code}}}
+	})
+	c := anonymousClient(secured(t))
+	c.row = new(Row{failed: Failed}.Requiring(rule, rule))
+	reply, _ := checkAccess(c, inbound{request: new(kmsg.DeleteGroupsRequest)})
+	response, ok := reply.response.(*kmsg.DeleteGroupsResponse)
+	if !ok || len(response.Groups) != 1 || response.Groups[0].ErrorCode != kerr.ClusterAuthorizationFailed.Code {
+		t.Errorf("got %+v", reply.response)
+	}
+}
+
+func TestAccessDoc_NamesControllersOnlyIfTheyDiffer(t *testing.T) {
+	for want, row := range map[string]Row{
+		"none": Row{}.Requiring(Public, Public),
+		"none. On controllers: ALTER on the cluster": Row{}.Requiring(Public, OnCluster(acl.Alter)),
+	} {
+		if got := row.AccessDoc(); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

@@ -6,9 +6,13 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
 
 	"sluice/broker/brokertest/apitest"
+	"sluice/broker/security/audit"
 	"sluice/internal/auth/acl"
+	"sluice/internal/clock"
 	"sluice/protocol/uuid"
 )
 
@@ -78,6 +82,26 @@ func TestOperations_ListsWhatIsAllowed(t *testing.T) {
 	}
 	if got := c.Operations(true, acl.Cluster, acl.ClusterName); got != 0 {
 		t.Errorf("on the cluster, without DESCRIBE: %b", got)
+	}
+	if got := c.Operations(false, acl.Topic, "a"); got != OperationsOmitted {
+		t.Errorf("without a request for them: %b", got)
+	}
+	c = anonymousClient(secured(t, acl.Describe.OnCluster(), acl.Create.OnCluster()))
+	if got, want := c.Operations(true, acl.Cluster, acl.ClusterName), int32(1<<acl.Create|1<<acl.Describe); got != want {
+		t.Errorf("on the cluster, with DESCRIBE: %b, want %b", got, want)
+	}
+}
+
+func TestAuditChange_LogsWhoHasChangedWhat(t *testing.T) {
+	core, logs := observer.New(zap.InfoLevel)
+	c := anonymousClient(&Pipeline{Node: Node{Audit: audit.New(zap.New(core), clock.System())}})
+	c.AuditChange(acl.Group, "g", "deleted %d offsets", 2)
+	if logs.Len() != 1 {
+		t.Fatalf("logged %v", logs.All())
+	}
+	got := logs.All()[0].ContextMap()
+	if got["principal"] != "User:ANONYMOUS" || got["resource"] != "GROUP:g" || got["detail"] != "deleted 2 offsets" {
+		t.Errorf("logged %v", got)
 	}
 }
 
