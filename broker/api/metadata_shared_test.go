@@ -1,14 +1,17 @@
 package api
 
 import (
+	"maps"
 	"slices"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/api/pipeline"
 	"sluice/broker/brokertest/apitest"
 	"sluice/broker/server"
+	"sluice/broker/testhook/fault"
 	"sluice/internal/auth/acl"
 	"sluice/internal/memory"
 )
@@ -38,6 +41,22 @@ func TestMetadata_ALargeListOmitsHiddenTopics(t *testing.T) {
 	response := apitest.Ask[*kmsg.MetadataResponse](apitest.ServeOn(t, h, "PLAINTEXT")(), metadataRequest(12))
 	if got := listedTopics(response); !slices.Equal(got, []string{"large"}) {
 		t.Errorf("the client sees %q", got)
+	}
+}
+
+func TestMetadata_ALargeListHasTheErrorOfAFault(t *testing.T) {
+	h := withLargeTopic(t)
+	h.Faults = new(fault.Set)
+	if _, err := h.Faults.Add(fault.Fault{API: "Metadata", Topic: "small", Error: "LEADER_NOT_AVAILABLE"}); err != nil {
+		t.Fatal(err)
+	}
+	response := apitest.Ask[*kmsg.MetadataResponse](apitest.ServeOn(t, h, "PLAINTEXT")(), metadataRequest(12))
+	codes := map[string]int16{}
+	for _, topic := range response.Topics {
+		codes[*topic.Topic] = topic.ErrorCode
+	}
+	if !maps.Equal(codes, map[string]int16{"large": 0, "small": kerr.LeaderNotAvailable.Code}) {
+		t.Errorf("the topics have the errors %v", codes)
 	}
 }
 
