@@ -64,6 +64,25 @@ func TestRegex_MatchesOnlyTopicsThatTheClientMayDescribe(t *testing.T) {
 	}
 }
 
+func TestRegex_IsMatchedAgainOnlyAfterALoginWithOtherGroups(t *testing.T) {
+	h := newConsumerHarness(t)
+	x := &consumer{id: "x", regex: ".*"}
+	for i, step := range []struct {
+		userGroups uint32
+		visible    string
+		jobs       int
+	}{{1, topicA, 1}, {1, topicA, 0}, {2, topicB, 1}, {2, topicB, 0}} {
+		req := x.request()
+		req.UserGroups, req.Viewer = step.userGroups, onlyTopic(step.visible)
+		x.accept(h.send(req))
+		h.wantRegexJobs(step.jobs)
+		h.drain()
+		if got := h.m.consumer("g").matches(".*"); !slices.Equal(got, []string{step.visible}) {
+			t.Errorf("after heartbeat %d, the regex matches %q", i, got)
+		}
+	}
+}
+
 func TestRegex_IsStaleUntilItHasBeenMatched(t *testing.T) {
 	h := newConsumerHarness(t)
 	absent := h.m.HasStaleRegexes("g")

@@ -85,6 +85,16 @@ func TestMemberMemory_ARefusedPendingMemberDoesNotHoldTheBarrier(t *testing.T) {
 	h.wantCode(h.joined(rejoin).ErrorCode, nil)
 }
 
+func TestMemberMemory_ARefusedNewcomerDoesNotEndTheInitialDelay(t *testing.T) {
+	h := newHarness(t)
+	first := h.join(who{old: true})
+	h.m.env.HasRoomForMember = func(int64) bool { return false }
+	h.wantCode(h.joined(h.join(who{})).ErrorCode, kerr.GroupMaxSizeReached)
+	h.waits(first)
+	h.sleep(int64(h.cfg.InitialRebalanceDelayMs))
+	h.wantCode(h.joined(first).ErrorCode, nil)
+}
+
 func TestMemberMemory_AFullNodeAdmitsOnlyKnownConsumers(t *testing.T) {
 	h := newConsumerHarness(t)
 	static, dynamic := staticOnA("x", "i"), onA("y")

@@ -419,6 +419,18 @@ func TestCommit_AnEmptyGroupChecksOnlyTheGeneration(t *testing.T) {
 	h.wantErr(err, kerr.UnknownMemberID)
 }
 
+func TestCommit_AFullNodeRefusesOnlyAGroupWithoutOffsets(t *testing.T) {
+	h := newHarness(t)
+	h.mustCommit(commit{generation: -1, offset: 1})
+	h.env.Admit = func() error { return kerr.PolicyViolation }
+	h.reload()
+	_, err := h.commitOffset(commit{w: who{group: "new"}, generation: -1})
+	h.wantErr(err, kerr.PolicyViolation)
+	h.wantOffset("new", topicA, 0, -1)
+	h.mustCommit(commit{generation: -1, offset: 2})
+	h.wantOffset("g", topicA, 0, 2)
+}
+
 func TestExpire_LeavesIdleOffsetsToTheDriver(t *testing.T) {
 	h := newHarness(t)
 	h.cfg.KeepsIdleOffsets = true
@@ -443,6 +455,96 @@ func TestExpire_LeavesIdleOffsetsToTheDriver(t *testing.T) {
 	h.stable(who{})
 	if h.m.IsIdle(h.nowMs, "g") {
 		t.Error("a group with a member is idle")
+	}
+}
+
+func TestIdleOffsets_LeavesOutAnOffsetWithItsOwnExpiry(t *testing.T) {
+	h := newHarness(t)
+	h.mustCommit(commit{generation: -1, partition: 0})
+	h.mustCommit(commit{generation: -1, partition: 1, retention: 1000, version: 4})
+	if idle := slices.Collect(h.m.IdleOffsets(h.nowMs + h.cfg.OffsetsRetentionMs)); len(idle) != 1 || idle[0].Partition != 0 {
+		t.Errorf("idle: %v", idle)
+	}
+}
+
+// A log may have a group's tombstone without those of its offsets.
+func TestIdleOffsets_LeavesOutOffsetsWithoutAGroup(t *testing.T) {
+	h := newHarness(t)
+	h.mustCommit(commit{generation: -1})
+	h.apply(machine.Effects{Records: h.m.groups["g"].tombstones()})
+	if idle := slices.Collect(h.m.IdleOffsets(h.nowMs + h.cfg.OffsetsRetentionMs)); len(idle) != 0 {
+		t.Errorf("idle: %v", idle)
+	}
+}
+
+func TestIdleOffsetsAndUnusedGroups_StopWhenAsked(t *testing.T) {
+	h := newHarness(t)
+	for _, id := range []string{"g", "other"} {
+		h.mustCommit(commit{w: who{group: id}, generation: -1, partition: 0})
+		h.mustCommit(commit{w: who{group: id}, generation: -1, partition: 1})
+	}
+	var offsets, groups int
+	h.m.IdleOffsets(h.nowMs + h.cfg.OffsetsRetentionMs)(func(IdleOffset) bool {
+		offsets++
+		return false
+	})
+	h.m.UnusedGroups()(func(UnusedGroup) bool {
+		groups++
+		return false
+	})
+	if offsets != 1 || groups != 1 {
+		t.Errorf("%d offsets and %d groups were yielded", offsets, groups)
+	}
+}
+
+func TestIsIdle_AGroupWithoutOffsetsIsIdleOnceItsMembersHaveLeft(t *testing.T) {
+	h := newHarness(t)
+	absent := h.m.IsIdle(h.nowMs, "g")
+	members, _ := h.stable(who{})
+	joined := h.m.IsIdle(h.nowMs, "g")
+	h.leave(members[0])
+	if left := h.m.IsIdle(h.nowMs, "g"); absent || joined || !left {
+		t.Errorf("idle before it exists: %t, with a member: %t, after that has left: %t", absent, joined, left)
+	}
+}
+
+func TestUnusedGroups_LeavesOutMembersShareGroupsAndRedrives(t *testing.T) {
+	h := newConsumerHarness(t)
+	h.env.DeadLetterTopic = func(queue string) string {
+		if queue == "gone" {
+			return ""
+		}
+		return topicA
+	}
+	h.reload()
+	h.stable(who{group: "joined"})
+	for _, epoch := range []int32{joinEpoch, leaveEpoch} {
+		resp, _, effects := h.m.ShareHeartbeat(h.nowMs, &ShareHeartbeatRequest{ShareGroupHeartbeatRequest: &kmsg.ShareGroupHeartbeatRequest{
+			GroupID: "jobs", MemberID: "x", MemberEpoch: epoch, SubscribedTopicNames: []string{topicA},
+		}})
+		h.apply(effects)
+		h.wantCode(resp.ErrorCode, nil)
+	}
+	for _, id := range []string{"abandoned", "gone" + queuewire.RedriveSuffix, "jobs" + queuewire.RedriveSuffix} {
+		h.mustCommit(commit{w: who{group: id}, generation: -1})
+	}
+	var got []string
+	for u := range h.m.UnusedGroups() {
+		got = append(got, u.ID)
+	}
+	slices.Sort(got)
+	if want := []string{"abandoned", "gone" + queuewire.RedriveSuffix}; !slices.Equal(got, want) {
+		t.Errorf("unused: %q, want %q", got, want)
+	}
+}
+
+func TestExpireUnused_SkipsAGroupThatHasBeenDeleted(t *testing.T) {
+	h := newHarness(t)
+	h.mustCommit(commit{generation: -1})
+	unused := slices.Collect(h.m.UnusedGroups())
+	h.wantCode(h.deleteGroup("g"), nil)
+	if expired, effects := h.m.ExpireUnused(h.nowMs, unused); len(unused) != 1 || len(expired) != 0 || len(effects.Records) != 0 {
+		t.Errorf("of %v, %q have expired with %d records", unused, expired, len(effects.Records))
 	}
 }
 
