@@ -211,6 +211,19 @@ func TestInit_WhileDeciding(t *testing.T) {
 	h.mustInit(id)
 }
 
+func TestInit_AFullNodeRefusesOnlyANewID(t *testing.T) {
+	h := newHarness(t, 2)
+	var refusal error
+	h.cfg.Admit = func() error { return refusal }
+	h.mustInit(id)
+	refusal = kerr.PolicyViolation
+	_, err := h.init("new", nil)
+	h.wantErr(err, kerr.PolicyViolation)
+	h.mustInit(id)
+	refusal = nil
+	h.mustInit("new")
+}
+
 // KIP-360: a producer keeps its id, gets the same epoch when it asks twice, and is fenced when another has taken over.
 func TestInit_KeepsTheProducer(t *testing.T) {
 	h := newHarness(t, 2)
