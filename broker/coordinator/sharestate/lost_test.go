@@ -62,6 +62,14 @@ func TestWrite_AfterALoss(t *testing.T) {
 		want := State{StartOffset: 20, Completed: 2, Batches: []Batch{deliveredOnce(22, 23, acknowledged)}, Leases: before.Leases[:1]}
 		h.wantState(keyA, inEpoch(want, 5, new(int32(5))))
 	})
+	t.Run("a first write that finds no lost record needs no snapshot", func(t *testing.T) {
+		h := start(t, nothing)
+		h.write(5, new(int64(31)), State{StartOffset: 20})
+		if got := h.log[len(h.log)-1].Type; got != logrecord.KeyShareUpdate {
+			t.Errorf("the record has the type %d", got)
+		}
+		h.wantState(keyA, inEpoch(before, 5, new(int32(5))))
+	})
 	t.Run("a state that an earlier release has written is not cut", func(t *testing.T) {
 		h := start(t, nil)
 		h.write(5, new(int64(10)), State{StartOffset: 12})
