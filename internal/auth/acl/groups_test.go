@@ -91,6 +91,55 @@ func TestGroups_AreSelectedOnce(t *testing.T) {
 	}
 }
 
+// Otherwise the small patterns would push the large ones out of the cache.
+func TestGroups_AreSelectedOnlyFromAPatternWithMany(t *testing.T) {
+	for groups, want := range map[int]int{fewGroups: 0, fewGroups + 1: 1} {
+		x := *indexOf(topicACL(Allow, Write, Literal, "t"))
+		for i := range groups {
+			x = x.With(Binding{Topic, Literal, "t", fmt.Sprint("Group:", i), Wildcard, Read, Allow})
+		}
+		cache := selectionMap{}
+		p := Policy{Selections: cache}
+		if d := p.Decide(&x, memberOf(t, "0"), Read.On(Topic, "t")); !d.Allowed || len(cache) != want {
+			t.Errorf("with a user and %d groups: %+v, and %d selections", groups, d, len(cache))
+		}
+	}
+}
+
+func TestNewGroups_RefusesTooManyAndASeparator(t *testing.T) {
+	names := make([]string, MaxGroups+1)
+	for i := range names {
+		names[i] = fmt.Sprint(i)
+	}
+	if got := len(memberOf(t, names[:MaxGroups]...).Groups.Names()); got != MaxGroups {
+		t.Errorf("%d groups are left of the most that are allowed", got)
+	}
+	for _, refused := range [][]string{names, {"guests" + separator + "admins"}} {
+		if _, err := NewGroups(refused...); err == nil {
+			t.Errorf("accepted %d names that begin with %q", len(refused), refused[0])
+		}
+	}
+}
+
+func TestGroups_NilHasNone(t *testing.T) {
+	var none *Groups
+	if none.Names() != nil || none.Digest() != 0 || none.GoString() != "nil" {
+		t.Errorf("got %q, %d and %s", none.Names(), none.Digest(), none.GoString())
+	}
+}
+
+func TestBinding_DeniesGroup(t *testing.T) {
+	for b, want := range map[Binding]bool{
+		{Principal: "Group:a", Permission: Deny}:  true,
+		{Principal: "Group:a", Permission: Allow}: false,
+		{Principal: "User:a", Permission: Deny}:   false,
+	} {
+		if b.DeniesGroup() != want {
+			t.Errorf("%s for %s: %t", b.Permission, b.Principal, !want)
+		}
+	}
+}
+
 func TestGroups_AreKeysByTheirNames(t *testing.T) {
 	key := func(names ...string) string { return fmt.Sprintf("%#v", memberOf(t, names...)) }
 	if key("a", "b") != key("b", "a") || key("a", "b") == key("a") || key("a") == key() {
@@ -117,6 +166,17 @@ func TestEncodePrincipal(t *testing.T) {
 	}
 	if _, _, err := DecodePrincipal(user.AppendTo([]byte(groupsPrefix))); err == nil {
 		t.Error("accepted a principal that has lost its groups")
+	}
+}
+
+func TestDecodePrincipal_TakesGroupsOnlyFromTheirTag(t *testing.T) {
+	user := kmsg.DefaultPrincipalData{Type: "User", Name: "alice"}
+	user.UnknownTags.Set(groupsTag+1, []byte("admins"))
+	if p, groups, err := DecodePrincipal(EncodePrincipal(user, nil)); err != nil || p.Name != "alice" || groups != nil {
+		t.Errorf("in Kafka's format: %v, %q, %v", p, groups.Names(), err)
+	}
+	if _, groups, err := DecodePrincipal(user.AppendTo([]byte(groupsPrefix))); err == nil {
+		t.Errorf("took %q from another tag", groups.Names())
 	}
 }
 

@@ -18,6 +18,16 @@ func TestDecide_ImpliedOperations(t *testing.T) {
 	}
 }
 
+func TestDecide_TellsPrincipalsOfOneNameApartByType(t *testing.T) {
+	x := indexOf(Binding{Topic, Literal, "t", "Service:alice", Wildcard, Read, Allow})
+	for principalType, want := range map[string]bool{"Service": true, "User": false} {
+		subject := Subject{Principal: Principal{Type: principalType, Name: "alice"}, Host: alice.Host}
+		if new(Policy).Decide(x, subject, Read.On(Topic, "t")).Allowed != want {
+			t.Errorf("%s is allowed: %t", subject.Principal, !want)
+		}
+	}
+}
+
 func TestIndex_IgnoresWhatItCannotHold(t *testing.T) {
 	held, unknown := topicACL(Allow, Write, Literal, "t"), Binding{Type: 99}
 	x := indexOf(held, unknown).Without(topicACL(Allow, Read, Literal, "t"))
