@@ -16,9 +16,27 @@ func TestShares_OfAnEmptyNode(t *testing.T) {
 		}
 		names[s.String()] = true
 	}
-	for s, wantMiB := range map[Share]int64{Partitions: 84, Connections: 180, Requests: 96, QueueCache: 32, ControllerRequests: 16} {
+	for s, wantMiB := range map[Share]int64{Partitions: 84, Connections: 180, GroupMembers: 90, Requests: 96, QueueCache: 32, ControllerRequests: 16} {
 		if got := s.Of(384 * mib); got != wantMiB*mib {
 			t.Errorf("%s: %d bytes", s, got)
+		}
+	}
+}
+
+func TestLargestRequest_IsKafkasLimitFrom240MiB(t *testing.T) {
+	for nodeMiB, wantMiB := range map[int64]int64{236: 59, 240: 100, 4096: 100} {
+		if got := LargestRequest(nodeMiB * mib); got != wantMiB*mib {
+			t.Errorf("with %d MiB: %d bytes, want %d MiB", nodeMiB, got, wantMiB)
+		}
+	}
+}
+
+func TestMembersLimit_FallsWithTheSubscriptionToSevenEighths(t *testing.T) {
+	for subscriptionBytes, wantMiB := range map[int64]int64{
+		0: 16, LargeSubscriptionBytes / 2: 15, LargeSubscriptionBytes: 14, 100 * LargeSubscriptionBytes: 14,
+	} {
+		if got := MembersLimit(16*mib, subscriptionBytes); got != wantMiB*mib {
+			t.Errorf("for a subscription of %d bytes: %d bytes, want %d MiB", subscriptionBytes, got, wantMiB)
 		}
 	}
 }
