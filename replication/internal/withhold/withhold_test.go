@@ -20,27 +20,32 @@ func TestDecide(t *testing.T) {
 		want      Action
 		successor partition.BrokerID
 	}{
-		"only replica, damaged":       {view: View{Doubt: Damaged}, want: StepDown},
-		"only replica, power failure": {view: View{Doubt: Short}, want: Lead},
-		"peer in the ISR":             {view: View{Doubt: Short, Peers: []Peer{{Serving: true, InISR: true}}}, want: StepDown},
-		"peer in the ELR":             {view: View{Doubt: Short, Peers: []Peer{{Serving: true, InELR: true, Online: true}}}, want: StepDown},
-		"peer down":                   {view: View{Doubt: Short, Peers: []Peer{longer, down}}, want: StepDown},
-		"peer silent":                 {view: View{Doubt: Short, Peers: []Peer{longer, silent}}, want: Wait},
-		"peer silent too long":        {view: View{Doubt: Short, WaitedMs: 10, Peers: []Peer{longer, silent}}, want: StepDown},
-		"unverified waits":            {view: View{Doubt: Unverified, Peers: []Peer{down}}, want: Wait},
-		"unverified times out":        {view: View{Doubt: Unverified, WaitedMs: 10, Peers: []Peer{down}}, want: Lead},
-		"no peer is heard":            {view: View{Doubt: Unverified, WaitedMs: 10, Peers: []Peer{down, unreachable}}, want: StepDown},
-		"one peer is heard":           {view: View{Doubt: Unverified, WaitedMs: 10, Peers: []Peer{peer(2, 5, 0, 100), unreachable}}, want: Lead},
-		"the peer's disk has failed":  {view: View{Doubt: Unverified, WaitedMs: 10, Peers: []Peer{silent}}, want: Lead},
-		"equal log":                   {view: View{Doubt: Damaged, Peers: []Peer{peer(2, 5, 0, 100)}}, want: Lead},
-		"longer but diverged":         {view: View{Doubt: Damaged, Peers: []Peer{peer(2, 4, 0, 900)}}, want: Lead},
-		"peer ends after the gap":     {view: View{Doubt: Damaged, CommittedEnd: 300, Peers: []Peer{longer}}, want: Lead},
-		"peer ends with the commits":  {View{Doubt: Damaged, CommittedEnd: 200, Peers: []Peer{longer}}, Nominate, 2},
-		"an outdated report":          {view: View{Doubt: Unverified, WaitedMs: 10, Peers: []Peer{outdated}}, want: Lead},
-		"it ranks no other log":       {View{Doubt: Unverified, WaitedMs: 10, Peers: []Peer{outdated, peer(2, 6, 0, 50)}}, Nominate, 2},
-		"longest":                     {View{Doubt: Short, Peers: []Peer{longer, peer(3, 5, 0, 201)}}, Nominate, 3},
-		"latest epoch":                {View{Doubt: Short, Peers: []Peer{longer, peer(3, 6, 0, 150)}}, Nominate, 3},
-		"emptied by retention":        {View{Doubt: Short, Peers: []Peer{longer, peer(3, -1, 300, 300)}}, Nominate, 3},
+		"only replica, damaged":        {view: View{Doubt: Damaged}, want: StepDown},
+		"only replica, power failure":  {view: View{Doubt: Short}, want: Lead},
+		"peer in the ISR":              {view: View{Doubt: Short, Peers: []Peer{{Serving: true, InISR: true}}}, want: StepDown},
+		"peer in the ELR":              {view: View{Doubt: Short, Peers: []Peer{{Serving: true, InELR: true, Online: true}}}, want: StepDown},
+		"in the ELR, without its disk": {view: View{Doubt: Short, Peers: []Peer{{Serving: true, InELR: true}}}, want: Wait},
+		"in the ELR, but down":         {view: View{Doubt: Unverified, Peers: []Peer{{InELR: true, Online: true}}}, want: Wait},
+		"peer down":                    {view: View{Doubt: Short, Peers: []Peer{longer, down}}, want: StepDown},
+		"peer silent":                  {view: View{Doubt: Short, Peers: []Peer{longer, silent}}, want: Wait},
+		"peer silent too long":         {view: View{Doubt: Short, WaitedMs: 10, Peers: []Peer{longer, silent}}, want: StepDown},
+		"unverified waits":             {view: View{Doubt: Unverified, Peers: []Peer{down}}, want: Wait},
+		"even if one peer agrees":      {view: View{Doubt: Unverified, Peers: []Peer{peer(2, 5, 0, 100), down}}, want: Wait},
+		"unverified times out":         {view: View{Doubt: Unverified, WaitedMs: 10, Peers: []Peer{down}}, want: Lead},
+		"no peer is heard":             {view: View{Doubt: Unverified, WaitedMs: 10, Peers: []Peer{down, unreachable}}, want: StepDown},
+		"no peer could be heard":       {view: View{Doubt: Unverified, WaitedMs: 10, Peers: []Peer{{ID: 3, Online: true}}}, want: Lead},
+		"one peer is heard":            {view: View{Doubt: Unverified, WaitedMs: 10, Peers: []Peer{peer(2, 5, 0, 100), unreachable}}, want: Lead},
+		"the peer's disk has failed":   {view: View{Doubt: Unverified, WaitedMs: 10, Peers: []Peer{silent}}, want: Lead},
+		"equal log":                    {view: View{Doubt: Damaged, Peers: []Peer{peer(2, 5, 0, 100)}}, want: Lead},
+		"longer but diverged":          {view: View{Doubt: Damaged, Peers: []Peer{peer(2, 4, 0, 900)}}, want: Lead},
+		"peer ends after the gap":      {view: View{Doubt: Damaged, CommittedEnd: 300, Peers: []Peer{longer}}, want: Lead},
+		"peer ends with the commits":   {View{Doubt: Damaged, CommittedEnd: 200, Peers: []Peer{longer}}, Nominate, 2},
+		"an outdated report":           {view: View{Doubt: Unverified, WaitedMs: 10, Peers: []Peer{outdated}}, want: Lead},
+		"it ranks no other log":        {View{Doubt: Unverified, WaitedMs: 10, Peers: []Peer{outdated, peer(2, 6, 0, 50)}}, Nominate, 2},
+		"longest":                      {View{Doubt: Short, Peers: []Peer{longer, peer(3, 5, 0, 201)}}, Nominate, 3},
+		"latest epoch":                 {View{Doubt: Short, Peers: []Peer{longer, peer(3, 6, 0, 150)}}, Nominate, 3},
+		"an epoch that overwrites":     {View{Doubt: Short, Peers: []Peer{logOf(80, 120, 5, 0, 6, 99)}}, Nominate, 2},
+		"emptied by retention":         {View{Doubt: Short, Peers: []Peer{longer, peer(3, -1, 300, 300)}}, Nominate, 3},
 	} {
 		test.view.Log, test.view.TimeoutMs = partition.Position{LastEpoch: 5, LogEndOffset: 100}, 10
 		if got, id := test.view.Decide(); got != test.want || got == Nominate && id != test.successor {
@@ -75,27 +80,35 @@ func TestDecide_Vouched(t *testing.T) {
 	commitsAlone.MinInSync, needsThree.MinInSync = 1, 3
 	waitsBriefly := commitsAlone
 	waitsBriefly.WaitedMs = 0
+	outdated := Peer{ID: 2, Log: equal.Log} // from before its broker stopped
+	noneEligibleDown, emptied := vouchedView(10, eligible, down), vouchedView(0, logOf(80, 120, 6, 110))
+	noneEligibleDown.MinInSync = 3
+	emptied.Log = partition.Position{LogStartOffset: 100, LogEndOffset: 100, LastEpoch: record.NoLeaderEpoch}
 	for name, test := range map[string]struct {
 		view View
 		want Action
 	}{
-		"one peer agrees":                    {vouchedView(0, equal, eligibleDown), Lead},
-		"but another is up":                  {vouchedView(0, equal, silent), Wait},
-		"an eligible peer is no better":      {vouchedView(0, eligible, down), Lead},
-		"a lagging peer proves nothing":      {vouchedView(0, lagging, eligibleDown), Wait},
-		"but is enough in the end":           {vouchedView(10, lagging, eligibleDown), Lead},
-		"alone":                              {vouchedView(10, down, eligibleDown), StepDown},
-		"alone, since the peer is silent":    {vouchedView(10, silent, eligibleDown), StepDown},
-		"alone, and none is eligible":        {vouchedView(10, down, down), Lead},
-		"alone, and able to commit":          {commitsAlone, Lead},
-		"but not at once":                    {waitsBriefly, Wait},
-		"too few to commit":                  {needsThree, StepDown},
-		"a longer log":                       {vouchedView(0, logOf(80, 101, 5, 0)), Nominate},
-		"a longer log without a history":     {vouchedView(0, ofKafka), Nominate},
-		"continued in a later epoch":         {vouchedView(0, logOf(80, 120, 5, 0, 6, 100)), Nominate},
-		"committed, with too many epochs":    {vouchedView(0, logOf(100, 120, 15, 110)), Nominate},
-		"overwritten by a short-lived epoch": {vouchedView(0, logOf(80, 120, 5, 0, 6, 99)), Lead},
-		"an epoch without records":           {vouchedView(0, emptyEpoch), Lead},
+		"one peer agrees":                      {vouchedView(0, equal, eligibleDown), Lead},
+		"it has just the committed records":    {vouchedView(0, logOf(80, 80, 5, 0), eligibleDown), Lead},
+		"but another is up":                    {vouchedView(0, equal, silent), Wait},
+		"an eligible peer is no better":        {vouchedView(0, eligible, down), Lead},
+		"a lagging peer proves nothing":        {vouchedView(0, lagging, eligibleDown), Wait},
+		"but is enough in the end":             {vouchedView(10, lagging, eligibleDown), Lead},
+		"an outdated report proves nothing":    {vouchedView(0, outdated, eligibleDown), Wait},
+		"alone":                                {vouchedView(10, down, eligibleDown), StepDown},
+		"alone, since the peer is silent":      {vouchedView(10, silent, eligibleDown), StepDown},
+		"alone, and none is eligible":          {vouchedView(10, down, down), Lead},
+		"alone, and able to commit":            {commitsAlone, Lead},
+		"but not at once":                      {waitsBriefly, Wait},
+		"too few to commit":                    {needsThree, StepDown},
+		"too few, but no eligible one is down": {noneEligibleDown, Lead},
+		"a longer log":                         {vouchedView(0, logOf(80, 101, 5, 0)), Nominate},
+		"a longer log without a history":       {vouchedView(0, ofKafka), Nominate},
+		"continued in a later epoch":           {vouchedView(0, logOf(80, 120, 5, 0, 6, 100)), Nominate},
+		"committed, with too many epochs":      {vouchedView(0, logOf(100, 120, 15, 110)), Nominate},
+		"overwritten by a short-lived epoch":   {vouchedView(0, logOf(80, 120, 5, 0, 6, 99)), Lead},
+		"two unknown epochs do not match":      {emptied, Lead},
+		"an epoch without records":             {vouchedView(0, emptyEpoch), Lead},
 	} {
 		if got, _ := test.view.Decide(); got != test.want {
 			t.Errorf("%s: action %d, want %d", name, got, test.want)
