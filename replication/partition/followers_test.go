@@ -45,6 +45,27 @@ func TestProposeGrowth_OnlyRegisteredReplicas(t *testing.T) {
 	}
 }
 
+func TestProposeRecovered_KeepsAPendingProposal(t *testing.T) {
+	s := leading()
+	first, second := s.ProposeRecovered(1), s.ProposeRecovered(1)
+	if first == nil || second != nil || !s.Proposed(first) {
+		t.Errorf("it proposes %+v and %+v", first, second)
+	}
+}
+
+func TestOnlyReplica(t *testing.T) {
+	for _, test := range []struct {
+		replicas []BrokerID
+		want     bool
+	}{{[]BrokerID{1}, true}, {[]BrokerID{1, 2}, false}, {[]BrokerID{2}, false}} {
+		s := NewState(1, 0, 0, 0)
+		s.Register(Registration{Replicas: test.replicas, Leader: NoBroker}, 0, 0)
+		if got := s.OnlyReplica(); got != test.want {
+			t.Errorf("broker 1, with the replicas %v: %t", test.replicas, got)
+		}
+	}
+}
+
 // Another leader may have appended the transaction's marker since the verification.
 func TestCheckAppend_VerifiedUnderThisLeader(t *testing.T) {
 	for _, test := range []struct {

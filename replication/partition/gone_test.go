@@ -23,3 +23,12 @@ func TestGone_HoldsOnlyForTheEpochOfItsMetadata(t *testing.T) {
 		}
 	}
 }
+
+// A proposal that changes nothing keeps the epoch, so no new metadata would restore the list.
+func TestGone_OutlastsAResponseInTheSameEpoch(t *testing.T) {
+	s := NewState(1, 0, 0, 0)
+	s.Register(Registration{Replicas: []BrokerID{1, 2, 3}, ISR: []BrokerID{1}, Leader: 1, Gone: []BrokerID{3}}, 0, 0)
+	if !s.Decided(s.ProposeRecovered(1), Taken, []BrokerID{1}, 0, 0) || s.UnderMinimum(isr.Unset) {
+		t.Errorf("it refuses writes, or has ignored the response: %+v", s.Registration())
+	}
+}

@@ -122,6 +122,107 @@ func TestProposeWithoutSlow_KeepsTheMinimumAndOneProposal(t *testing.T) {
 	}
 }
 
+// Broker 3 returns at once after its first removal, and is removed again after a while.
+func TestSlowFollower_StaysOutOnlyIfSlowAgainSoon(t *testing.T) {
+	for afterMs, outMs := range map[int64]int64{slowLagMs: slowLagMs, slowLagMs + 1: 0} {
+		r := newTrio(t)
+		r.write()
+		againMs := r.nowMs + afterMs
+		r.fetch(3)
+		r.end++
+		r.fetch(2)
+		r.nowMs = againMs
+		r.decide(r.withoutSlow())
+		if !r.excludedFor(outMs) {
+			t.Errorf("slow again after %d ms: it does not stay out for %d ms", afterMs, outMs)
+		}
+	}
+}
+
+// excludedFor reports whether broker 3 may join after that time, and no sooner.
+func (r *trio) excludedFor(ms int64) bool {
+	tooEarly := func(atMs int64) bool { return r.JoinsTooEarly(3, r.end, slowMinimum, atMs, slowLagMs) }
+	return tooEarly(r.nowMs+ms-1) && !tooEarly(r.nowMs+ms)
+}
+
+func TestSlowFollower_StaysOutAgainAfterAnEarlyReturn(t *testing.T) {
+	r := newTrio(t)
+	for range 2 {
+		r.write()
+		r.fetch(3)
+	}
+	r.decide(r.proposeWithout([]BrokerID{2}, 1))
+	r.fetch(3) // joins, because the ISR needs it
+	r.fetch(3)
+	if !r.write() || !r.excludedFor(slowLagMs) {
+		t.Error("its third removal does not count")
+	}
+}
+
+func TestSlowFollower_OnePauseCountsOnce(t *testing.T) {
+	r := newTrio(t)
+	r.write()
+	r.decide(r.withoutSlow()) // for another write that has waited
+	r.fetch(3)
+	if !r.InSync(3) {
+		t.Error("it stays out after one pause")
+	}
+}
+
+func TestSlowFollower_DoesNotCountAgainstAnother(t *testing.T) {
+	r := newTrio(t)
+	r.write()
+	r.fetch(2)
+	r.fetch(3)
+	r.end++
+	r.fetch(3)
+	r.decide(r.withoutSlow())
+	removed := !r.InSync(2)
+	r.fetch(2)
+	if !removed || !r.InSync(2) {
+		t.Errorf("after its first pause, broker 2 is removed: %t; then the ISR is %v", removed, r.Registration().ISR)
+	}
+}
+
+// Broker 3 has been removed, and catches up without joining. Then it lacks a new record.
+func TestSlowFollower_IsAwaitedOnceItHasCaughtUp(t *testing.T) {
+	for name, test := range map[string]struct {
+		caughtUpAfterMs, silentMs int64
+		awaited                   bool
+	}{
+		"at its removal":         {caughtUpAfterMs: 0, awaited: false},
+		"after its removal":      {caughtUpAfterMs: 1, awaited: true},
+		"for the whole lag time": {caughtUpAfterMs: 1, silentMs: slowLagMs, awaited: true},
+		"but no longer":          {caughtUpAfterMs: 1, silentMs: slowLagMs + 1, awaited: false},
+	} {
+		r := newTrio(t)
+		r.write()
+		r.nowMs += test.caughtUpAfterMs
+		q := FollowerFetch{Broker: 3, BrokerEpoch: AnyBrokerEpoch, FetchOffset: r.end, LeaderEndOffset: r.end, NowMs: r.nowMs}
+		if _, err := r.FollowerFetched(q, 0, serves); err != nil {
+			t.Fatal(err)
+		}
+		r.end++
+		r.nowMs += test.silentMs - 1 // the fetch takes 1 ms
+		r.fetch(2)
+		if awaited := r.HighWatermark() < r.end; awaited != test.awaited {
+			t.Errorf("%s: awaited is %t", name, awaited)
+		}
+	}
+}
+
+func TestEnoughHave_CountsOnlyTheISROfALeader(t *testing.T) {
+	r := newTrio(t)
+	r.write()
+	if !r.EnoughHave(r.end, slowMinimum) {
+		t.Error("a follower outside the ISR counts against it")
+	}
+	r.Register(Registration{Replicas: []BrokerID{1, 2, 3}, ISR: []BrokerID{1, 2}, Leader: 2, LeaderEpoch: 1, Epoch: 2}, r.end, r.nowMs)
+	if r.EnoughHave(r.end, slowMinimum) {
+		t.Error("a former leader vouches for the other replicas")
+	}
+}
+
 const silenceMs = 2500
 
 // witness lets broker 2 fetch after each of the pauses, and reports whether all records are then committed.
@@ -196,6 +297,21 @@ func TestSilentFollower_OnlyAnAwaitedOneCounts(t *testing.T) {
 		r.nowMs += 500
 		if r.HeldBySilent(2, r.end, silenceMs, r.nowMs, slowLagMs) {
 			t.Fatal("a follower outside the ISR is blamed")
+		}
+	}
+}
+
+// Brokers 3 and 4 both lack the record, and only broker 3 is silent.
+func TestHeldBySilent_OneOfSeveralAtTheLimit(t *testing.T) {
+	r, all := newTrio(t), []BrokerID{1, 2, 3, 4}
+	r.Register(Registration{Replicas: all, ISR: all, Leader: 1, Epoch: 1}, r.end, r.nowMs)
+	r.end++
+	r.fetch(2)
+	sinceMs := r.nowMs
+	for _, ms := range []int64{0, 1000, 2000, silenceMs - 1, silenceMs} {
+		r.fetchAt(4, 0, AnyBrokerEpoch)
+		if held := r.HeldBySilent(2, r.end, silenceMs, sinceMs+ms, slowLagMs); held != (ms == silenceMs) {
+			t.Errorf("after %d ms: held is %t", ms, held)
 		}
 	}
 }
