@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/protocol/ext/losswire"
+	"sluice/protocol/topicpartition"
 	"sluice/replication/partition"
 )
 
@@ -47,6 +48,18 @@ func TestFetch_ConfirmsOnlyWhatIsSynced(t *testing.T) {
 	}
 }
 
+// The log of a removed partition may be closed, or lead by now.
+func TestFetch_DoesNotSyncARemovedPartition(t *testing.T) {
+	var calls []string
+	plan := following(Settings{}, diskLog{epochLog: &epochLog{h: &harness{t: t}}, calls: &calls})
+	round(plan, entry(0, 1, 0))
+	plan.Remove(topicpartition.Key{})
+	plan.Next(2)
+	if !slices.Equal(calls, []string{"sync", "append"}) {
+		t.Errorf("calls: %v", calls)
+	}
+}
+
 // recordingLog keeps what it was last given to append.
 type recordingLog struct {
 	*epochLog
@@ -58,17 +71,20 @@ func (l *recordingLog) AppendFetched(f partition.Fetched, nowMs int64) (partitio
 	return l.epochLog.AppendFetched(f, nowMs)
 }
 
-func TestAppend_PassesOnRestoredTo(t *testing.T) {
-	offset := []byte{0, 0, 0, 0, 0, 0, 1, 2}
+func TestAppend_PassesOnTaggedFields(t *testing.T) {
+	number := []byte{0, 0, 0, 0, 0, 0, 1, 2}
 	for name, test := range map[string]struct {
-		tag   uint32
-		value []byte
-		want  int64
+		tag                   uint32
+		value                 []byte
+		restoredTo, writtenMs int64
 	}{
-		"the field":     {partition.RestoredToTag, offset, 258},
-		"another field": {partition.RestoredToTag + 1, offset, 0},
-		"a short value": {partition.RestoredToTag, offset[1:], 0},
-		"a long value":  {partition.RestoredToTag, append(offset, 3), 0},
+		"the offset":     {partition.RestoredToTag, number, 258, 0},
+		"the time":       {partition.WrittenMsTag, number, 0, 258},
+		"another field":  {partition.RestoredToTag + 1, number, 0, 0},
+		"a short offset": {partition.RestoredToTag, number[1:], 0, 0},
+		"a long offset":  {partition.RestoredToTag, append(number, 3), 0, 0},
+		"a short time":   {partition.WrittenMsTag, number[1:], 0, 0},
+		"a long time":    {partition.WrittenMsTag, append(number, 3), 0, 0},
 	} {
 		plan := New(Settings{BrokerEpoch: func() partition.BrokerEpoch { return 1 }, Limits: func() Limits { return limits }})
 		log := &recordingLog{epochLog: &epochLog{h: &harness{t: t}}}
@@ -79,7 +95,7 @@ func TestAppend_PassesOnRestoredTo(t *testing.T) {
 		topic := kmsg.FetchResponseTopic{Partitions: []kmsg.FetchResponseTopicPartition{fetched}}
 		request, _ := plan.Next(1)
 		plan.Answered(request, &kmsg.FetchResponse{SessionID: 1, Topics: []kmsg.FetchResponseTopic{topic}}, nil, 1)
-		if log.end != 1 || log.fetched.RestoredTo != test.want {
+		if log.end != 1 || log.fetched.RestoredTo != test.restoredTo || log.fetched.WrittenMs != test.writtenMs {
 			t.Errorf("%s: the log ends at %d, and was given %+v", name, log.end, log.fetched)
 		}
 	}
@@ -94,6 +110,6 @@ func TestFetch_HasTheHistoryUntilServed(t *testing.T) {
 		if history := losswire.GetHistory(&fetch.Topics[0].Partitions[0].UnknownTags); (history != nil) != want {
 			t.Errorf("history %+v, want one: %t", history, want)
 		}
-		plan.Answered(fetch, &kmsg.FetchResponse{SessionID: 1, Topics: []kmsg.FetchResponseTopic{{Partitions: []kmsg.FetchResponseTopicPartition{entry(0, 1, 0)}}}}, nil, 1)
+		plan.Answered(fetch, &kmsg.FetchResponse{SessionID: 1, Topics: []kmsg.FetchResponseTopic{{Partitions: []kmsg.FetchResponseTopicPartition{entry(0, 10, 0)}}}}, nil, 1)
 	}
 }

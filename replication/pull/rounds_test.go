@@ -66,6 +66,13 @@ func TestRequests_NameATopicOnce(t *testing.T) {
 	}
 }
 
+func TestFetch_NamesATopicOnce(t *testing.T) {
+	request, _ := following(Settings{}, &epochLog{}, &epochLog{}).Next(1)
+	if topics := request.(*kmsg.FetchRequest).Topics; len(topics) != 1 || len(topics[0].Partitions) != 2 {
+		t.Errorf("a Fetch of %+v", topics)
+	}
+}
+
 func TestSession_EpochWrapsToOne(t *testing.T) {
 	p := following(Settings{}, &epochLog{})
 	round(p)
@@ -84,6 +91,26 @@ func TestThrottle_ForgetsARemovedPartition(t *testing.T) {
 	p.holdThrottled(2)
 	if len(p.throttled) > 0 || len(p.held) > 0 {
 		t.Errorf("%d partitions are throttled, and %d held", len(p.throttled), len(p.held))
+	}
+}
+
+func TestThrottle_ForgetsAnEarlierAssignment(t *testing.T) {
+	log := &epochLog{}
+	p := following(Settings{Throttle: &harness{exceeds: true}}, log)
+	p.Assign(Assignment{LeaderEpoch: 1, Log: log})
+	p.Next(1)
+	if len(p.throttled) > 0 || len(p.held) > 0 {
+		t.Errorf("%d partitions are throttled, and %d held", len(p.throttled), len(p.held))
+	}
+}
+
+// A log without an epoch is truncated to its high watermark before its first fetch.
+func TestRemove_SparesTheLogOfAHeldPartition(t *testing.T) {
+	log := &epochLog{h: &harness{t: t}, end: 5}
+	p := following(Settings{}, log)
+	p.Remove(topicpartition.Key{})
+	if request, waitMs := p.Next(1); request != nil || waitMs >= 0 || log.end != 5 {
+		t.Errorf("%T, or a wait of %d ms; the log ends at %d", request, waitMs, log.end)
 	}
 }
 

@@ -1,8 +1,12 @@
 package pull
 
 import (
+	"errors"
 	"slices"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/replication/partition"
 )
@@ -23,5 +27,32 @@ func TestTruncations_OfAResponseRunTogether(t *testing.T) {
 	round(plan, entry(0, 1, 0))
 	if !slices.Equal(groups, []int{2}) || first.end != 3 || second.end != 3 {
 		t.Errorf("after the groups %v, the logs end at %d and %d", groups, first.end, second.end)
+	}
+}
+
+// namedTwice returns a plan after a malformed response. Its first entry for the partition asks for a
+// truncation, which fails with err, and its second has an error code.
+func namedTwice(s Settings, err error, errorCode int16) *Plan {
+	plan := following(s, &epochLog{end: 5, epochs: []partition.EpochEnd{{}}, err: err})
+	diverging := entry(0, 0, 0)
+	diverging.DivergingEpoch.Epoch, diverging.DivergingEpoch.EndOffset = 0, 2
+	round(plan, diverging, entry(0, 0, errorCode))
+	return plan
+}
+
+func TestTruncation_OfAFencedPartitionIsNoFailure(t *testing.T) {
+	var events []Event
+	plan := namedTwice(Settings{Tell: func(e Event) { events = append(events, e) }}, errors.New("closed"), kerr.FencedLeaderEpoch.Code)
+	if plan.Len() != 0 || len(events) != 1 || events[0].Failed {
+		t.Errorf("%d partitions are left, after %+v", plan.Len(), events)
+	}
+}
+
+func TestTruncation_ItsBackoffDelaysListOffsets(t *testing.T) {
+	for nowMs, want := range map[int64]bool{firstBackoffMs: false, firstBackoffMs + 1: true} {
+		request, _ := namedTwice(Settings{}, &partition.StorageFull{}, kerr.OffsetOutOfRange.Code).Next(nowMs)
+		if _, lists := request.(*kmsg.ListOffsetsRequest); lists != want {
+			t.Errorf("at %d: %T", nowMs, request)
+		}
 	}
 }
