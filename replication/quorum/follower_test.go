@@ -37,6 +37,25 @@ func TestFollower_WaitsForAResponseThatIsArriving(t *testing.T) {
 	expect(t, "once only an earlier response arrives", p.wait(100), "Fetch>3")
 }
 
+func TestArriving_OnlyAFollowersLeaderPostponesTheElection(t *testing.T) {
+	p := following(t)
+	p.Arriving(3, p.peers[2].requestID) // nothing was sent to that node
+	p.fail(2)
+	id := p.peers[3].requestID
+	for range 3 {
+		expect(t, "during the transfer from another node", p.wait(600), "")
+		p.Arriving(3, id)
+	}
+	p.wait(200)
+	expect(t, "at the fetch timeout", p.Role(), Prospective)
+
+	p.wait(600)
+	p.Arriving(2, p.peers[2].requestID)
+	expect(t, "while the former leader's vote arrives", p.wait(100), "Vote>3")
+	p.wait(300)
+	expect(t, "at the election timeout", p.Role(), Follower)
+}
+
 func TestFollower_NextTickWhileItWrites(t *testing.T) {
 	for id, want := range map[NodeID]int64{1: 3000, 8: math.MaxInt64} {
 		p := following(t, node(id))
@@ -144,6 +163,26 @@ func TestFastFailover_AsksAgainAfterAResignation(t *testing.T) {
 		if p.wait(100); p.inFlight(3) {
 			expect(t, name+": the grant", p.respond(3, VoteResponse{Known: p.known(NoError), Granted: true}), nil)
 		}
+		expect(t, name, p.Role(), test.want)
+	}
+}
+
+func TestFastFailover_OnlyARefusalAfterAResignationShortensThePreVote(t *testing.T) {
+	for name, test := range map[string]struct {
+		resigned, granted bool
+		want              Role
+	}{
+		"a refusal":             {resigned: true, granted: false, want: Follower},
+		"a grant":               {resigned: true, granted: true, want: Prospective},
+		"without a resignation": {resigned: false, granted: false, want: Prospective},
+	} {
+		p := following(t, fastFailover, voters(1, 2, 3, 4, 5))
+		if test.resigned {
+			p.ask(EndQuorumEpochRequest{Epoch: p.epoch, LeaderID: 2, Successors: []ReplicaKey{keyOf(1)}})
+		}
+		p.wait(2000)
+		expect(t, name+": the response", p.respond(3, VoteResponse{Known: p.known(NoError), Granted: test.granted}), nil)
+		p.wait(100)
 		expect(t, name, p.Role(), test.want)
 	}
 }
