@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/protocol/logrecord"
+	"sluice/protocol/uuid"
 )
 
 // registration is a valid request of a new incarnation of a broker, which claims no clean shutdown.
@@ -86,6 +87,33 @@ func TestELR_LosesABrokerThatStoppedUncleanly(t *testing.T) {
 	m := eligible()
 	replay(t, m, &logrecord.FeatureLevelRecord{Name: FeatureELR})
 	expect(t, "with the feature turned off", len(planned(t, m, RegisterBroker(registration(m, 4))).Records), 1)
+}
+
+// The leader is shutting down, so any change of the partition would also elect another.
+func TestRegisterBroker_LeavesThePartitionsOfOthersAlone(t *testing.T) {
+	m := withPartition(t, Partition{Replicas: brokers(5, 1), ISR: brokers(5, 1), Leader: 5})
+	replay(t, m, &logrecord.FeatureLevelRecord{Name: FeatureELR, FeatureLevel: 1})
+	expect(t, "records", len(planned(t, m, RegisterBroker(registration(m, 7))).Records), 1)
+}
+
+// A replica without a directory would pass for that of a voter that has yet to start.
+func TestUnregisterBroker_GivesItsReplicasADirectory(t *testing.T) {
+	first, second := testID('d', 31), testID('d', 32)
+	for name, test := range map[string]struct {
+		ofBroker        []uuid.UUID
+		ofReplica, want uuid.UUID
+	}{
+		"unassigned":          {[]uuid.UUID{first, second}, DirectoryUnassigned, first},
+		"assigned":            {[]uuid.UUID{first, second}, second, second},
+		"the broker has none": {nil, DirectoryUnassigned, DirectoryUnassigned},
+	} {
+		m, r := ledBy(t, 1), logrecord.NewPartitionChangeRecord()
+		r.TopicID, r.PartitionID, r.Directories = testID('t', 1), 0, []uuid.UUID{testID('d', 11), testID('d', 21), test.ofReplica}
+		replay(t, m, &logrecord.RegisterBrokerRecord{BrokerID: 3, LogDirs: test.ofBroker}, r)
+		replay(t, m, planned(t, m, UnregisterBroker(&kmsg.UnregisterBrokerRequest{BrokerID: 3})).Records...)
+		topic, _ := m.next.topic("t")
+		expect(t, name, topic.Partitions[0].Directories[2], test.want)
+	}
 }
 
 func TestReplay_ANewIncarnationEndsTheSession(t *testing.T) {
