@@ -65,3 +65,31 @@ func TestClean_WithAmpleSpace_KeepsTheDelay(t *testing.T) {
 	w.clean()
 	want(t, "the replaced segments stay", w.disk.free() < 1<<30-20_000, true)
 }
+
+func TestClean_KeepsTheDelayOnlyWithSpaceForTwoSegments(t *testing.T) {
+	const enough = 2<<20 + othersBytes
+	for free, kept := range map[int64]bool{enough: true, enough - 1: false} {
+		w, _ := crowded(t, free, 10)
+		left := w.disk.free
+		w.disk.free = func() int64 { return free }
+		w.clean()
+		want(t, free, left() < free-10_000, kept)
+	}
+}
+
+func TestClean_AStepMayTakeThreeQuartersOfTheFreeSpace(t *testing.T) {
+	cleanWith := func(free int64) (writtenBytes int64, err error) {
+		w, _ := crowded(t, free, 1)
+		w.disk.free = func() int64 { return free }
+		cleaner := &Cleaner{Pace: unpaced, BufferBytes: 1 << 16} // for one write
+		_, stats, err := cleaner.Clean(w.task(w.candidate()))
+		return stats.WrittenBytes, err
+	}
+	needed, err := cleanWith(1 << 30)
+	want(t, "with ample space", err, nil)
+	least := needed + (needed-1)/3 // the smallest number that leaves needed without its quarter
+	_, err = cleanWith(least)
+	want(t, "with just enough", err, nil)
+	_, err = cleanWith(least - 1)
+	want(t, "with a byte less", errors.Is(err, ErrNoSpace), true)
+}
