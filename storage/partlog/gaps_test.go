@@ -68,6 +68,14 @@ func TestGaps(t *testing.T) {
 	expect(t, "as wide as a roll leaves it", []bool{gapBetween("", 0, math.MaxInt32) != nil, gapBetween("", 0, math.MaxInt32+1) != nil}, "[true false]")
 }
 
+func TestGapEnd(t *testing.T) {
+	r := newRig(t, 2, 3, 1).compact(2, 3).deleteBelow(2)
+	for from, want := range map[int64]int64{0: 3, 2: 3, 3: 3, 4: 5, 6: 6} {
+		expect(t, from, r.GapEnd(from), want)
+	}
+	expect(t, "in damage", newRig(t, 2, 1).quarantine(1, 2).GapEnd(1), 1)
+}
+
 func TestDisplacedEnd(t *testing.T) {
 	for _, test := range []struct {
 		offsets      []int64

@@ -51,3 +51,32 @@ func TestRecovery_RemovesAFlushedSnapshotOfLostRecords(t *testing.T) {
 	})
 	expect(t, "the log's end and the snapshots", []any{r.LogEndOffset(), r.snapshots.Offsets()}, "[1 []]")
 }
+
+// The marker that ends the snapshot's transaction was in a segment that has been deleted since.
+func TestRecovery_IgnoresASnapshotBeforeTheFirstSegment(t *testing.T) {
+	r := newRig(t)
+	r.transact(7)
+	r.roll()
+	open := readFile(t, r.mem, segmentPath(1, segment.SnapshotSuffix))
+	r.abort(7)
+	r.roll()
+	r.add(1)
+	r.deleteBelow(2).crashed(func() {
+		writeFile(t, r.mem, segmentPath(1, segment.SnapshotSuffix), open)
+		removeFile(t, r.mem, segmentPath(2, segment.SnapshotSuffix))
+		r.o.LogStartOffset, r.o.RecoveryPoint = 2, 2
+	})
+	expect(t, "the last stable offset", r.LastStableOffset(3), 3)
+}
+
+// No batch precedes offset 0, so a snapshot there can only describe another log.
+func TestRecovery_IgnoresASnapshotAtOffsetZero(t *testing.T) {
+	other := newRig(t)
+	other.transact(7)
+	other.roll()
+	r := newRig(t, 2)
+	r.crashed(func() {
+		writeFile(t, r.mem, segmentPath(0, segment.SnapshotSuffix), readFile(t, other.mem, segmentPath(1, segment.SnapshotSuffix)))
+	})
+	expect(t, "the snapshots and the producers", []any{r.snapshots.Offsets(), r.ActiveProducers(1000)}, "[[] []]")
+}

@@ -51,6 +51,23 @@ func TestRead_Bounds(t *testing.T) {
 	expect(t, "a gap, with damage at the bound", newRig(t, 2, 2).compact(0, 0).quarantine(2, 3).sizes(1, 1000, wholeFirstBatch, 2), nothing)
 }
 
+// An append marks its batch as verified before it raises the log end offset.
+func TestRead_ExcludesAVerifiedBatchBeyondTheEnd(t *testing.T) {
+	r := prepared(t, func(r *rig) { r.o.Clock = func() int64 { return 1000 } }, 1)
+	b := batchAt(t, 1, 0, 1)
+	r.must(r.last().Append(b, 0))
+	r.last().NoteVerified(int64(len(b)), 1000)
+	expect(t, "sizes", r.sizes(0, 1000, wholeFirstBatch, 9), []int{len(b), len(b)})
+}
+
+// A small limit must not cost a read of the whole batch.
+func TestRead_VerifiesOnlyAWholeFirstBatch(t *testing.T) {
+	r, size := newRig(t, 1, 1).restart(nil), len(batchAt(t, 0, 0, 1))
+	r.edit(0, segment.LogSuffix, func(b []byte) []byte { b[size-1]++; return b })
+	expect(t, "a part", r.sizes(0, size-1, strictLimit, 9), []int{size - 1, size})
+	expect(t, "all of it", r.sizes(0, size, strictLimit, 9), "*partlog.Fault")
+}
+
 func TestRead_QuarantinedMeanwhile(t *testing.T) {
 	r := newRig(t, 2, 1).restart(nil)
 	size := int64(len(batchAt(t, 0, 0, 1)))

@@ -5,9 +5,11 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"sluice/protocol/ext/keep"
 	"sluice/protocol/record"
 	"sluice/storage/segment"
 	"sluice/storage/vfs"
+	"sluice/storage/vfs/errorfs"
 )
 
 // If only the active segment remains, its name is the only durable record of the log end offset.
@@ -94,5 +96,42 @@ func TestRetain_KeepsTheProducersOfRecordsThatAwaitDeletion(t *testing.T) {
 		after := mustOpen(t, Options{FS: killed, Dir: "/t-0", NowMs: 1000, LogStartOffset: start, RecoveryPoint: 2})
 		mustAppend(t, after, batch(), 1000)
 		expect(t, "the log end offset after the retry", after.LogEndOffset(), 3)
+	}
+}
+
+func TestRetain_WithoutATimeLimitKeepsAnEmptiedSegment(t *testing.T) {
+	for retentionMs, want := range map[int64]int{-1: 0, 100: 1} {
+		r := configured(t, func(c *Config) { c.RetentionMs = retentionMs }, 2, 1).compact(0)
+		expect(t, retentionMs, r.retain(1000), want)
+	}
+}
+
+func TestRetain_DeletesOnlyWhatTheQueuesHaveFinished(t *testing.T) {
+	for neededFrom, want := range map[int64]int{1: 0, 2: 1, 4: 2} {
+		r := configured(t, func(c *Config) { c.Rule = keep.Rule{RetentionMs: -1, FinishedMs: 100} }, 2, 2, 1)
+		r.SetNeededFrom(neededFrom)
+		expect(t, neededFrom, r.retain(1101), want)
+	}
+}
+
+// The records have the timestamp 1000, and were written at 2000. Finding that out costs a system call.
+func TestRetain_FromTheWrite(t *testing.T) {
+	for name, test := range map[string]struct {
+		fromWrite      bool
+		nowMs          int64
+		deleted, stats int
+	}{
+		"young by its timestamp": {fromWrite: true, nowMs: 6000, deleted: 0, stats: 0},
+		"young by its write":     {fromWrite: true, nowMs: 7000, deleted: 0, stats: 1},
+		"old by both":            {fromWrite: true, nowMs: 7001, deleted: 1, stats: 1},
+		"the write is ignored":   {fromWrite: false, nowMs: 6001, deleted: 1, stats: 0},
+	} {
+		r := prepared(t, func(r *rig) {
+			r.o.Config.Rule = keep.Rule{RetentionMs: 5000, RetainsFromWrite: test.fromWrite}
+			r.mem.SetClock(func() int64 { return 2000 })
+		}, 2, 0)
+		deleted := 0
+		stats := r.count(errorfs.OpStat, segmentPath(0, segment.LogSuffix), func() { deleted = r.retain(test.nowMs) })
+		expect(t, name, []int{deleted, stats}, []int{test.deleted, test.stats})
 	}
 }

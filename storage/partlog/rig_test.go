@@ -32,6 +32,11 @@ func newRig(t *testing.T, counts ...int) *rig {
 }
 
 func configured(t *testing.T, change func(*Config), counts ...int) *rig {
+	return prepared(t, func(r *rig) { change(r.o.Config) }, counts...)
+}
+
+// prepared lets change alter the options or the disk before the log is opened.
+func prepared(t *testing.T, change func(*rig), counts ...int) *rig {
 	r := &rig{t: t, mem: vfs.NewMem(), sequences: map[record.ProducerID]int32{}}
 	r.disk = errorfs.Wrap(r.mem, nil)
 	r.o = Options{
@@ -39,7 +44,7 @@ func configured(t *testing.T, change func(*Config), counts ...int) *rig {
 		Background: func(work func()) { r.queued = append(r.queued, work) },
 		Progress:   func(report Recovery) { r.reports = append(r.reports, report) },
 	}
-	change(r.o.Config)
+	change(r)
 	r.Log = mustOpen(t, r.o)
 	for i, count := range counts {
 		if i > 0 {

@@ -58,6 +58,9 @@ func TestOpen_Salvage_KeepsTheIntactBatches(t *testing.T) {
 		"and a torn end":         {func(b []byte) { b[1100]++; clear(b[4096:]) }, 0, "[0 2 3 4]", "[[1 2]]"},
 		"a zeroed synced sector": {func(b []byte) { clear(b[1024:1536]) }, 2, "[0 2 3 4 5]", "[[1 2]]"},
 		"an unwritten sector":    {func(b []byte) { clear(b[1024:1536]) }, 1, "[0 1]", "[]"},
+		"last offset":            {func(b []byte) { b[4002]++ }, 5, "[0 1 2 3 4]", "[]"},
+		"offset, then a value":   {func(b []byte) { b[1007]++; b[2100]++ }, 0, "[0 1]", "[[1 5]]"},
+		"surplus first bytes":    {func(b []byte) { copy(b[1000:], b); b[100]++ }, 0, "[0]", "[[0 4]]"},
 		"last batch":             {func(b []byte) { b[4100]++ }, 5, "[0 1 2 3 4]", "[]"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -72,6 +75,15 @@ func TestOpen_Salvage_KeepsTheIntactBatches(t *testing.T) {
 			o.Salvage, o.KnownGap = nil, func(int64) bool { return true }
 			expect(t, "offsets after another kill", readable(t, mustOpen(t, o)), c.offsets)
 		})
+	}
+}
+
+// Where compaction may have left gaps, either of two overlapping batches can have the wrong offset.
+func TestOpen_Salvage_OfAWrongOffsetAtTheEndOfTheCompactedRange(t *testing.T) {
+	for cleanedTo, want := range map[int64]string{1: "[0 2 3 4]", 2: "[0 3 4]"} {
+		o := batchesOf1000(t, 5, func(b []byte) { b[1006]++ })
+		o.CleanedTo = cleanedTo
+		expect(t, cleanedTo, readable(t, mustOpen(t, o)), want)
 	}
 }
 
@@ -102,6 +114,36 @@ func TestOpen_Salvage_OfAMissingSegment(t *testing.T) {
 		r.crashed(func() { removeFile(t, r.mem, segmentPath(2, segment.LogSuffix)) })
 		expect(t, syncedTo, readable(t, r.Log), want)
 	}
+}
+
+func TestOpen_Salvage_NeverSkipsASegmentInATransaction(t *testing.T) {
+	r := newRig(t)
+	r.transact(7)
+	r.roll()
+	r.abort(7)
+	r.roll()
+	r.transact(7)
+	r.o.Salvage = &Salvage{SyncedTo: 3}
+	r.crashed(func() { removeFile(t, r.mem, segmentPath(1, segment.LogSuffix)) })
+	expect(t, "offsets", readable(t, r.Log), "[0]")
+}
+
+func TestOpen_SkipsOnlyTheKnownGap(t *testing.T) {
+	for known, want := range map[int64]string{2: "[0 1 4]", 3: "[0 1]"} {
+		r := newRig(t, 2, 2, 1)
+		r.o.KnownGap = func(from int64) bool { return from == known }
+		r.crashed(func() { removeFile(t, r.mem, segmentPath(2, segment.LogSuffix)) })
+		expect(t, known, readable(t, r.Log), want)
+	}
+}
+
+func TestOpen_AnOverlapOfSegmentsIsNoGap(t *testing.T) {
+	r := newRig(t, 2, 2)
+	r.o.CleanedTo = 4
+	r.crashed(func() {
+		r.edit(0, segment.LogSuffix, func(b []byte) []byte { return append(b, batchAt(t, 2, 0, 1)...) })
+	})
+	expect(t, "the segments and the end", []any{r.files(segment.LogSuffix), r.LogEndOffset()}, "[[0] 3]")
 }
 
 func TestOpen_Salvage_NeverSkipsAMarker(t *testing.T) {

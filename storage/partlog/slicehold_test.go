@@ -68,3 +68,14 @@ func TestSliceKeep_NeverReadsAnotherFileOfTheSameName(t *testing.T) {
 		t.Fatal("a slice of a deleted partition read its successor")
 	}
 }
+
+func TestSliceKeep_ReadsASegmentThatAwaitsItsRemoval(t *testing.T) {
+	r := prepared(t, func(r *rig) { r.o.Handles = segment.NewHandlesWithPins(1, 0) }, 1, 1, 1)
+	r.must(r.TruncateTo(2)) // only a later truncation can replace the file
+	s := keptSlice(t, r.Log)
+	defer s.Close()
+	r.deleteBelow(1)
+	got := make([]byte, s.Bytes)
+	r.must(vfs.ReadFull(s.Source(), got, s.Position))
+	expect(t, "the batch", got, []byte(batchAt(t, 0, 0, 1)))
+}
