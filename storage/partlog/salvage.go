@@ -22,7 +22,8 @@ import (
 type Salvage struct {
 	// SyncedTo is an offset below which all batches were durable, so that no crash explains their loss.
 	SyncedTo int64
-	// OnlyCopy makes Open fail where it would otherwise truncate intact batches.
+	// OnlyCopy makes Open fail instead of truncating if the damage may have ended a transaction. Open still
+	// truncates, and reports the loss, if it cannot tell at which offset the intact batches go on.
 	OnlyCopy bool
 }
 
