@@ -60,6 +60,7 @@ cd src; cargo test -q --no-run --tests`,
 		},
 		install: packages + `packages zlib1g-dev libzstd-dev libssl-dev libcurl4-openssl-dev rapidjson-dev
 npm pack --silent @confluentinc/kafka-javascript@1.10.1; tar xzf confluentinc-kafka-javascript-1.10.1.tgz; mv package/deps/librdkafka src; rm -r package
+export CXXFLAGS=-Wno-template-body # Otherwise GCC rejects Debian's RapidJSON, and three tests skip.
 cd src; ./configure --disable-gssapi; make libs; make -C tests build`,
 		// The shims are for tests that call Kafka's scripts or librdkafka's Java producers.
 		run: `mkdir -p "$OUT/kafka/bin"
