@@ -10,7 +10,7 @@ import (
 // races has the cause of each test that races with its own client, by one word of the test's name.
 type races map[string]string
 
-var raceRow = regexp.MustCompile("(?m)^\\| [^|`]+ `(\\w+)` \\| (.+) \\|$")
+var raceRow = regexp.MustCompile("(?m)^\\| [^|`]+ `([\\w.=]+)` \\| (.+) \\|$")
 
 // readRaces reads the table of races in the README of compat-tests.
 func readRaces(here string) (races, error) {
