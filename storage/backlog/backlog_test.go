@@ -153,14 +153,25 @@ func TestAdmit_NeverWaitsForADiskThatKeepsUp(t *testing.T) {
 }
 
 func TestAdmit_FavorsThoseWhoSendLittle(t *testing.T) {
-	for bytes, longest := range map[int]time.Duration{100: 0, 100 << 10: 5 * time.Second} {
+	// Just after the limit has fallen, even the lightest sender waits for a round. Whether it meets such a
+	// moment depends on the order of the goroutines that one round wakes.
+	for bytes, want := range map[int]struct {
+		longest time.Duration
+		atOnce  int
+	}{100: {2 * target, 20}, 100 << 10: {5 * time.Second, 0}} {
 		onDisk(t, 4<<20, 5*time.Millisecond, func(d *disk) {
 			d.flood(100, 1<<20, time.Millisecond) // each waits 25 s for its turn
+			atOnce := 0
 			for s, i := new(Sender), 0; i < 30; i++ {
 				time.Sleep(time.Second)
-				if waited := d.send(s, bytes); waited > longest {
+				if waited := d.send(s, bytes); waited > want.longest {
 					t.Errorf("a batch of %d bytes waits %v", bytes, waited)
+				} else if waited == 0 {
+					atOnce++
 				}
+			}
+			if atOnce < want.atOnce {
+				t.Errorf("only %d of 30 batches of %d bytes are admitted at once", atOnce, bytes)
 			}
 		})
 	}
