@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"reflect"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -54,10 +55,20 @@ func (c *Channel) Request(ctx context.Context, request kmsg.Request) (kmsg.Respo
 			return nil, ctx.Err()
 		case err != nil && !retriable(err):
 			return nil, err
+		case errors.Is(err, errDeposed): // this node's controller may still read the request, which a retry changes
+			request = shallowCopy(request)
 		}
 		c.Log.Debug("request to the active controller", zap.String("api", kmsg.NameForKey(request.Key())), zap.Error(err))
 	}
 	return nil, ctx.Err()
+}
+
+// shallowCopy suffices for a retry, which changes only the fields of the request's own struct.
+func shallowCopy(request kmsg.Request) kmsg.Request {
+	original := reflect.ValueOf(request).Elem()
+	copied := reflect.New(original.Type())
+	copied.Elem().Set(original)
+	return copied.Interface().(kmsg.Request)
 }
 
 // HighWatermark returns the end of what the active controller has committed.

@@ -73,9 +73,12 @@ func TestChannel_LeavesAStalledLocalController(t *testing.T) {
 		quorum := &elections{leaders: []int32{next, self}}
 		quorum.epoch.Store(1)
 		leaders := &Leaders{Quorum: quorum}
+		queued := make(chan kmsg.Request, 1)
 		channel := Channel{
 			NodeID: self, Quorum: leaders, Remote: remote, AttemptTimeout: time.Minute, Log: zap.NewNop(),
-			Local: func(ctx context.Context, _ kmsg.Request) (kmsg.Response, error) {
+			Local: func(ctx context.Context, request kmsg.Request) (kmsg.Response, error) {
+				request.SetVersion(1)
+				queued <- request
 				<-ctx.Done()
 				return nil, ctx.Err()
 			},
@@ -89,6 +92,9 @@ func TestChannel_LeavesAStalledLocalController(t *testing.T) {
 		time.Sleep(time.Second)
 		if len(dialed) == 0 || <-dialed != "next:1" {
 			t.Error("the request has not gone to the controller of the latest epoch")
+		}
+		if (<-queued).GetVersion() != 1 {
+			t.Error("the retry has changed the request that the stalled controller has yet to read")
 		}
 	})
 }
