@@ -153,8 +153,8 @@ func TestAdmit_NeverWaitsForADiskThatKeepsUp(t *testing.T) {
 }
 
 func TestAdmit_FavorsThoseWhoSendLittle(t *testing.T) {
-	// Just after the limit has fallen, even the lightest sender waits for a round. Whether it meets such a
-	// moment depends on the order of the goroutines that one round wakes.
+	// While the backlog is above its second limit, even the lightest sender waits for a round. Whether it
+	// meets such a moment depends on the order in which the goroutines run.
 	for bytes, want := range map[int]struct {
 		longest time.Duration
 		atOnce  int

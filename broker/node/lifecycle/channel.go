@@ -55,20 +55,10 @@ func (c *Channel) Request(ctx context.Context, request kmsg.Request) (kmsg.Respo
 			return nil, ctx.Err()
 		case err != nil && !retriable(err):
 			return nil, err
-		case errors.Is(err, errDeposed): // this node's controller may still read the request, which a retry changes
-			request = shallowCopy(request)
 		}
 		c.Log.Debug("request to the active controller", zap.String("api", kmsg.NameForKey(request.Key())), zap.Error(err))
 	}
 	return nil, ctx.Err()
-}
-
-// shallowCopy suffices for a retry, which changes only the fields of the request's own struct.
-func shallowCopy(request kmsg.Request) kmsg.Request {
-	original := reflect.ValueOf(request).Elem()
-	copied := reflect.New(original.Type())
-	copied.Elem().Set(original)
-	return copied.Interface().(kmsg.Request)
 }
 
 // HighWatermark returns the end of what the active controller has committed.
@@ -123,11 +113,20 @@ func (c *Channel) attemptLocal(ctx context.Context, request kmsg.Request, epoch 
 		}
 	})
 	defer watch.Stop()
-	response, err := c.Local(ctx, request)
+	// A controller that is abandoned may still read the request, while a retry or the caller changes it.
+	response, err := c.Local(ctx, shallowCopy(request))
 	if errors.Is(context.Cause(ctx), errDeposed) {
 		return nil, errDeposed
 	}
 	return response, err
+}
+
+// shallowCopy suffices for a retry, which changes only the fields of the request's own struct.
+func shallowCopy(request kmsg.Request) kmsg.Request {
+	original := reflect.ValueOf(request).Elem()
+	copied := reflect.New(original.Type())
+	copied.Elem().Set(original)
+	return copied.Interface().(kmsg.Request)
 }
 
 // attempt sends the request once to the current active controller.

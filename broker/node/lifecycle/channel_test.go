@@ -83,7 +83,8 @@ func TestChannel_LeavesAStalledLocalController(t *testing.T) {
 				return nil, ctx.Err()
 			},
 		}
-		go func() { _, _ = channel.Request(t.Context(), kmsg.NewPtrBrokerHeartbeatRequest()) }()
+		own := kmsg.NewPtrBrokerHeartbeatRequest()
+		go func() { _, _ = channel.Request(t.Context(), own) }()
 
 		leaders.tell(&leaderHint{ID: next, Host: "earlier", Port: 1, Epoch: 0})
 		time.Sleep(time.Second)
@@ -93,8 +94,8 @@ func TestChannel_LeavesAStalledLocalController(t *testing.T) {
 		if len(dialed) == 0 || <-dialed != "next:1" {
 			t.Error("the request has not gone to the controller of the latest epoch")
 		}
-		if (<-queued).GetVersion() != 1 {
-			t.Error("the retry has changed the request that the stalled controller has yet to read")
+		if held := <-queued; held.GetVersion() != 1 || held == kmsg.Request(own) {
+			t.Error("the retry or the caller can change the request that the stalled controller has yet to read")
 		}
 	})
 }
