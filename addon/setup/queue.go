@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"sluice/addon/queue"
+	"sluice/client/queue"
 )
 
 // Queue declares a queue. An existing one keeps the settings whose keys are absent, so a key whose zero is a

@@ -11,11 +11,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	queueclient "sluice/addon/queue"
 	"sluice/addon/sqs/attribute"
 	"sluice/addon/sqs/sqswire"
 	"sluice/broker/config"
 	"sluice/broker/share/jobcall"
+	queueclient "sluice/client/queue"
 	"sluice/internal/auth/acl"
 	"sluice/protocol/ext/queuewire"
 )

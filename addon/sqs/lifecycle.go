@@ -11,10 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"go.uber.org/zap"
 
-	queueclient "sluice/addon/queue"
 	"sluice/addon/sqs/attribute"
 	"sluice/addon/sqs/sqswire"
 	"sluice/broker/config"
+	queueclient "sluice/client/queue"
 	"sluice/internal/auth/acl"
 	"sluice/protocol/ext/queuewire"
 	"sluice/replication/metadata"

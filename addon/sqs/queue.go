@@ -9,9 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	queueclient "sluice/addon/queue"
 	"sluice/addon/sqs/attribute"
 	"sluice/addon/sqs/sqswire"
+	queueclient "sluice/client/queue"
 	"sluice/protocol/ext/queuewire"
 	"sluice/replication/metadata"
 )

@@ -33,11 +33,11 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
-	"sluice/addon/queue"
-	"sluice/addon/queue/jobtext"
 	"sluice/broker"
 	"sluice/broker/assembly"
 	"sluice/broker/memnet"
+	"sluice/client/queue"
+	"sluice/client/queue/jobtext"
 )
 
 // Cluster is one node or several, with clients. Its methods fail the test on an error, and all that

@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
-	"sluice/addon/queue"
 	"sluice/broker"
 	"sluice/broker/assembly"
+	"sluice/client/queue"
 )
 
 // connect sets the standing clients once there is a broker. They send nothing until a test uses them.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/addon/queue"
-	"sluice/addon/queue/jobtext"
+	"sluice/client/queue"
+	"sluice/client/queue/jobtext"
 )
 
 // CreateQueue creates a queue with additional group configs. It has no back-off unless the test gives it one.

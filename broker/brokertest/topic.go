@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"sluice/addon/queue/jobtext"
+	"sluice/client/queue/jobtext"
 )
 
 // CreateTopic creates a topic with the default replication factor and configs of the form KEY=VALUE,

@@ -16,10 +16,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
 
-	"sluice/addon/queue"
-	"sluice/addon/queue/jobtext"
 	"sluice/broker"
 	"sluice/broker/brokertest"
+	"sluice/client/queue"
+	"sluice/client/queue/jobtext"
 	"sluice/internal/retry"
 )
 

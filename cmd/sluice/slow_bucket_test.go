@@ -19,10 +19,10 @@ import (
 	bucketaddon "sluice/addon/bucket"
 	"sluice/addon/bucket/layout"
 	"sluice/addon/bucket/objstore"
-	"sluice/addon/queue"
 	"sluice/broker"
 	"sluice/broker/assembly/hooks"
 	"sluice/broker/brokertest"
+	"sluice/client/queue"
 	"sluice/protocol/ext/bucket"
 	"sluice/storage/vfs"
 )

@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sr"
 
-	"sluice/addon/queue"
+	"sluice/client/queue"
 	txnhistory "sluice/compat-tests/eos/history"
 	"sluice/compat-tests/eos/txnclient"
 	"sluice/compat-tests/sluicetest"

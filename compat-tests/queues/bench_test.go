@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/addon/queue"
+	"sluice/client/queue"
 	"sluice/compat-tests/sluicetest"
 )
 

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/addon/queue"
-	"sluice/addon/queue/jobtext"
+	"sluice/client/queue"
+	"sluice/client/queue/jobtext"
 	"sluice/compat-tests/sluicetest"
 )
 

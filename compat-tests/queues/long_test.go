@@ -12,8 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/addon/queue"
-	"sluice/addon/queue/jobtext"
+	"sluice/client/queue"
+	"sluice/client/queue/jobtext"
 	"sluice/compat-tests/sluicetest"
 )
 

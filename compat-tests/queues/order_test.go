@@ -10,9 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/addon/queue"
-	"sluice/addon/queue/jobtext"
 	"sluice/broker/share/ordertest"
+	"sluice/client/queue"
+	"sluice/client/queue/jobtext"
 	"sluice/compat-tests/sluicetest"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/addon/queue"
+	"sluice/client/queue"
 	"sluice/compat-tests/sluicetest"
 )
 

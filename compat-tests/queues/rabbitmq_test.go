@@ -16,7 +16,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/addon/queue"
+	"sluice/client/queue"
 	"sluice/compat-tests/sluicetest"
 )
 

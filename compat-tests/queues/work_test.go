@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"testing"
 
-	"sluice/addon/queue"
-	"sluice/addon/queue/jobtext"
+	"sluice/client/queue"
+	"sluice/client/queue/jobtext"
 	"sluice/compat-tests/sluicetest"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"sluice/addon/queue/lifecycletest"
+	"sluice/client/queue/lifecycletest"
 	"sluice/compat-tests/sluicetest"
 )
 

@@ -98,7 +98,7 @@ func TestImports_Refused(t *testing.T) {
 		"replication/replica": module + "/addon/bucket/layout",
 		"addon/bucket/tier":   module + "/broker/node",
 		"cmd/sluice":          module + "/broker/brokertest",
-		"broker/coordinator":  module + "/addon/queue",
+		"broker/coordinator":  module + "/addon/sqs",
 		"addon/registry":      module + "/addon/sqs",
 		"broker/api":          module + "/client",
 		"broker/share":        module + "/broker",

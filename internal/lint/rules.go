@@ -29,13 +29,13 @@ const entrance = "broker/assembly"
 // layers down to the entrance may import any, and an add-on its own packages. The broker has no entry.
 var addonImports = map[string][]string{
 	"addon/bucket/...":   {"registry"},
-	"addon/console/...":  {"bucket", "doctor", "mirror", "queue", "records", "recovery", "registry", "setup"},
+	"addon/console/...":  {"bucket", "doctor", "mirror", "records", "recovery", "registry", "setup"},
 	"addon/doctor/...":   {"mirror"},
 	"addon/mirror/...":   {"bucket", "registry"},
-	"addon/records/...":  {"queue", "registry"},
+	"addon/records/...":  {"registry"},
 	"addon/recovery/...": {"bucket", "doctor"},
-	"addon/setup/...":    {"mirror", "queue", "records", "registry"},
-	"addon/sqs/...":      {"queue", "setup"},
+	"addon/setup/...":    {"mirror", "records", "registry"},
+	"addon/sqs/...":      {"setup"},
 }
 
 // testsOnWholeProduct are the packages below the assembly whose tests start brokers with all add-ons.
@@ -110,7 +110,7 @@ var pure = []string{
 var systemTime = []string{
 	// Programs and clients.
 	"cmd/...", "examples/...", "client/...", "broker/brokertest/...", "broker/brokertest/apitest", "broker/assembly/fixture",
-	"addon/doctor/...", "addon/mirror/mirrors", "addon/queue",
+	"addon/doctor/...", "addon/mirror/mirrors",
 	"addon/records/await", "addon/records/replay", "addon/recovery/...",
 	"addon/registry/schemas", "addon/setup/provision",
 	// Other systems keep real time.

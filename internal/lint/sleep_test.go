@@ -37,7 +37,7 @@ var allowedSleeps = map[string]int{
 	"compat-tests/registry/bench_test.go":           1, // the idle time before a measurement of memory
 	"compat-tests/tiered/bench_store_test.go":       2, // the store's latency and rate
 	"compat-tests/tiered/bench_latency_test.go":     2, // the pace of a consumer, and a measurement without load
-	"addon/queue/tests/work_test.go":                1, // the duration of a job, in brokertest's bubble
+	"client/queue/tests/work_test.go":               1, // the duration of a job, in brokertest's bubble
 }
 
 // TestNoSleepingTests rejects tests that sleep on the real clock. Files that import

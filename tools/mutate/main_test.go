@@ -209,7 +209,7 @@ func TestWithoutPassed(t *testing.T) {
 
 func TestOuterTestsOf(t *testing.T) {
 	for dir, want := range map[string]string{
-		"addon/queue":                       "addon/queue/tests cmd/sluice",
+		"client/queue":                      "client/queue/tests cmd/sluice",
 		"addon/bucket/tier":                 "addon/bucket/tests cmd/sluice",
 		"client/groups":                     "client/tests cmd/sluice",
 		"broker/share":                      "broker/internal/tests",

@@ -17,7 +17,7 @@ var outerTests = []struct {
 	packages *regexp.Regexp
 	dirs     []string // $1 stands for the first submatch
 }{
-	{regexp.MustCompile(`^(addon/[^/]+|client)(/.*)?$`), []string{"$1/tests", "cmd/sluice"}},
+	{regexp.MustCompile(`^(addon/[^/]+|client/queue|client)(/.*)?$`), []string{"$1/tests", "cmd/sluice"}},
 	{regexp.MustCompile(`^broker/assembly(/.*)?$`), []string{"broker", "broker/internal/tests"}},
 	{regexp.MustCompile(`^broker/(addon|afterloss|api|backend|node|peer|security|server|service|share|testhook|txnflow|web)(/.*)?$`), []string{"broker/internal/tests"}},
 	{regexp.MustCompile(`^cmd/sluice/.*$`), []string{"cmd/sluice"}},

@@ -16,9 +16,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/addon/doctor/health"
-	queues "sluice/addon/queue"
 	"sluice/broker"
 	"sluice/broker/brokertest"
+	queues "sluice/client/queue"
 	"sluice/client/reassign"
 	"sluice/replication/balance"
 )

@@ -16,8 +16,8 @@ import (
 
 	"sluice/addon/bucket/backup"
 	"sluice/addon/bucket/objstore"
-	"sluice/addon/queue"
 	"sluice/broker"
+	"sluice/client/queue"
 	"sluice/internal/clock"
 	"sluice/storage/vfs"
 )

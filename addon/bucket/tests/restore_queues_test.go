@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/addon/bucket/backup"
-	"sluice/addon/queue"
 	"sluice/client"
+	"sluice/client/queue"
 	"sluice/internal/retry"
 	"sluice/protocol/ext/queuewire"
 )

@@ -23,13 +23,13 @@ import (
 
 	"sluice/addon/bucket/backup"
 	"sluice/addon/bucket/restore"
-	"sluice/addon/queue"
 	"sluice/addon/registry/schemas"
 	"sluice/addon/setup"
 	"sluice/addon/setup/provision"
 	"sluice/broker"
 	"sluice/broker/brokertest"
 	"sluice/broker/config"
+	"sluice/client/queue"
 )
 
 const tiered = "remote.storage.enable: true, sluice.remote.upload.max.age.ms: 1000, retention.ms: -1"

@@ -17,11 +17,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/addon/console/readable"
-	"sluice/addon/queue"
 	"sluice/broker/peer/localclient"
 	"sluice/broker/peer/noderpc"
 	"sluice/broker/web"
 	"sluice/broker/web/guard"
+	"sluice/client/queue"
 	"sluice/replication/metadata"
 )
 

@@ -11,11 +11,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/addon/queue"
 	"sluice/addon/records/replay"
 	"sluice/addon/registry/schemas"
 	"sluice/broker/web"
 	kafkaclient "sluice/client"
+	"sluice/client/queue"
 )
 
 // statusOfError lists the Kafka errors that withStatus does not classify by rule.

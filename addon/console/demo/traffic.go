@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/addon/queue"
 	"sluice/addon/registry/schemas"
+	"sluice/client/queue"
 )
 
 // A stream is the sample traffic of one topic of an imaginary shop.

@@ -6,9 +6,9 @@ import (
 	"net/http"
 
 	"sluice/addon/console/call"
-	"sluice/addon/queue"
 	"sluice/addon/setup"
 	"sluice/broker/web"
+	"sluice/client/queue"
 	"sluice/internal/units"
 )
 

@@ -4,7 +4,7 @@ import (
 	"sluice/addon/console/call"
 	"sluice/addon/console/records"
 	"sluice/addon/console/subjects"
-	"sluice/addon/queue"
+	"sluice/client/queue"
 )
 
 type redrive struct {

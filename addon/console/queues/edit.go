@@ -9,9 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/addon/console/call"
-	"sluice/addon/queue"
 	"sluice/addon/setup"
 	"sluice/addon/setup/provision"
+	"sluice/client/queue"
 	"sluice/protocol/ext/queuewire"
 )
 

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"sluice/addon/console/call"
-	"sluice/addon/queue"
+	"sluice/client/queue"
 )
 
 type Position struct {

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"sluice/addon/console/call"
-	"sluice/addon/queue"
+	"sluice/client/queue"
 )
 
 // maxDescribedQueues is to queues what maxDescribedGroups is to groups.

@@ -7,7 +7,7 @@ import (
 	"sluice/addon/console/call"
 	"sluice/addon/console/records"
 	"sluice/addon/console/subjects"
-	"sluice/addon/queue"
+	"sluice/client/queue"
 	"sluice/internal/brief"
 	"sluice/protocol/ext/queuewire"
 )

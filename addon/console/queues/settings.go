@@ -13,9 +13,9 @@ import (
 
 	"sluice/addon/console/call"
 	"sluice/addon/console/configs"
-	"sluice/addon/queue"
 	"sluice/addon/setup"
 	"sluice/client"
+	"sluice/client/queue"
 	"sluice/protocol/ext/queuewire"
 )
 

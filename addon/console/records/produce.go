@@ -9,9 +9,9 @@ import (
 
 	"sluice/addon/console/call"
 	"sluice/addon/console/subjects"
-	"sluice/addon/queue"
 	"sluice/addon/records/pipeline"
 	"sluice/addon/registry/schemas"
+	"sluice/client/queue"
 )
 
 type production struct {

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/addon/mirror/mirrors"
-	"sluice/addon/queue"
+	"sluice/client/queue"
 	"sluice/protocol/ext/mirror"
 	"sluice/protocol/ext/mirror/definition"
 	"sluice/protocol/ext/queuewire"

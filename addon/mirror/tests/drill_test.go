@@ -13,10 +13,10 @@ import (
 
 	"sluice/addon/mirror/mirrors"
 	"sluice/addon/mirror/status"
-	"sluice/addon/queue"
 	"sluice/addon/registry/schemas"
 	"sluice/broker"
 	"sluice/client/access"
+	"sluice/client/queue"
 	"sluice/internal/auth/acl"
 	"sluice/internal/retry"
 	"sluice/protocol/ext/mirror"

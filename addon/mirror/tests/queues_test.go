@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/addon/mirror/mirrors"
-	"sluice/addon/queue"
 	"sluice/client"
+	"sluice/client/queue"
 	"sluice/protocol/ext/mirror"
 	"sluice/protocol/ext/mirror/definition"
 	"sluice/protocol/ext/queuewire"

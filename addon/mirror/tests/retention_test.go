@@ -9,10 +9,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/addon/mirror/mirrors"
-	"sluice/addon/queue"
 	"sluice/broker"
 	"sluice/broker/brokertest"
 	"sluice/client"
+	"sluice/client/queue"
 )
 
 func backfill(c *brokertest.Cluster, topic string) {

@@ -13,10 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/addon/queue"
 	"sluice/client"
 	"sluice/client/groups"
 	"sluice/client/offsets"
+	"sluice/client/queue"
 	"sluice/client/transactions"
 	"sluice/protocol/ext/owntopic"
 	"sluice/protocol/ext/report"

@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/addon/queue"
 	"sluice/client/groups"
+	"sluice/client/queue"
 )
 
 // Idle waits for a moment at which every group with members is stable and has committed all that they

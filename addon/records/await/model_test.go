@@ -9,9 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"sluice/addon/queue"
 	"sluice/client/groups"
 	"sluice/client/offsets"
+	"sluice/client/queue"
 	"sluice/client/transactions"
 	"sluice/protocol/ext/report"
 )

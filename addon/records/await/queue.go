@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/addon/queue"
+	"sluice/client/queue"
 	"sluice/internal/units"
 	"sluice/protocol/ext/queuewire"
 )

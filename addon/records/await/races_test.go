@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"testing"
 
-	"sluice/addon/queue"
 	"sluice/client/groups"
 	"sluice/client/offsets"
+	"sluice/client/queue"
 )
 
 // elusiveJob is a queue whose one job moves on to a counted partition during every count.

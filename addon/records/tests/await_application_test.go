@@ -10,10 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/addon/queue"
 	"sluice/addon/records/await"
 	"sluice/broker"
 	"sluice/broker/brokertest"
+	"sluice/client/queue"
 )
 
 // listener returns a member that starts at the end of a topic, and commits only when it is told to.

@@ -11,10 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/addon/queue"
 	"sluice/addon/records/await"
 	"sluice/broker"
 	"sluice/broker/brokertest"
+	"sluice/client/queue"
 )
 
 // within returns the text of a wait that times out after a second, or "" if it succeeds.

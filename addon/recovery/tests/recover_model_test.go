@@ -22,12 +22,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/addon/queue"
 	"sluice/addon/recovery"
 	"sluice/addon/recovery/plan"
 	"sluice/broker"
 	"sluice/broker/brokertest"
 	"sluice/broker/brokertest/newwork"
+	"sluice/client/queue"
 	"sluice/protocol/ext/owntopic"
 )
 

@@ -15,9 +15,9 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
-	"sluice/addon/queue"
 	"sluice/addon/registry/schemas"
 	"sluice/client"
+	"sluice/client/queue"
 )
 
 // How many steps overlap, unless they share their requests. A new queue waits for four syncs in turn, so it takes

@@ -15,10 +15,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/addon/queue"
 	"sluice/addon/setup"
 	"sluice/client"
 	"sluice/client/access"
+	"sluice/client/queue"
 	"sluice/client/reassign"
 	"sluice/protocol/ext/mirror"
 	"sluice/protocol/ext/owntopic"

@@ -7,11 +7,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/addon/queue"
 	"sluice/addon/registry/schemas"
 	"sluice/addon/setup"
 	"sluice/client"
 	"sluice/client/access"
+	"sluice/client/queue"
 	"sluice/internal/auth/acl"
 	"sluice/internal/progress"
 )

@@ -23,9 +23,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/addon/queue"
 	"sluice/addon/registry/schemas"
 	"sluice/addon/setup"
+	"sluice/client/queue"
 	"sluice/client/retention"
 	"sluice/internal/progress"
 	"sluice/internal/retry"

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/addon/queue"
 	"sluice/addon/setup"
+	"sluice/client/queue"
 	"sluice/client/retention"
 	"sluice/internal/shell"
 	"sluice/protocol/ext/queuewire"

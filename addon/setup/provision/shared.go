@@ -11,9 +11,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/addon/queue"
 	"sluice/addon/setup"
 	"sluice/client"
+	"sluice/client/queue"
 	"sluice/protocol/ext/queuewire"
 )
 

@@ -19,7 +19,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/addon/queue"
 	"sluice/addon/registry/schemas"
 	"sluice/addon/setup"
 	"sluice/addon/setup/provision"
@@ -27,6 +26,7 @@ import (
 	"sluice/broker/brokertest"
 	"sluice/client"
 	"sluice/client/access"
+	"sluice/client/queue"
 	"sluice/internal/auth/acl"
 )
 

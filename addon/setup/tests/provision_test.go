@@ -21,7 +21,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"sluice/addon/queue"
 	"sluice/addon/records/await"
 	"sluice/addon/registry/schemas"
 	"sluice/addon/setup"
@@ -30,6 +29,7 @@ import (
 	"sluice/broker/brokertest"
 	"sluice/broker/config"
 	"sluice/broker/memnet"
+	"sluice/client/queue"
 	"sluice/internal/clock"
 )
 

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/addon/queue"
 	"sluice/broker/brokertest"
+	"sluice/client/queue"
 )
 
 func TestVisibility_SurvivesANewLeader(t *testing.T) {

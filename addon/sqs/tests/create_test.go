@@ -13,10 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/addon/queue"
 	"sluice/addon/sqs"
 	"sluice/addon/sqs/attribute"
 	"sluice/broker/brokertest"
+	"sluice/client/queue"
 	"sluice/protocol/ext/queuewire"
 )
 

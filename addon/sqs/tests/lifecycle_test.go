@@ -10,10 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/addon/queue"
-	"sluice/addon/queue/lifecycletest"
 	"sluice/broker/brokertest"
 	"sluice/client"
+	"sluice/client/queue"
+	"sluice/client/queue/lifecycletest"
 	"sluice/protocol/ext/queuewire"
 )
 

@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/addon/queue"
 	"sluice/broker/brokertest"
 	"sluice/broker/share/jobcall"
+	"sluice/client/queue"
 )
 
 func TestStandardQueue(t *testing.T) {

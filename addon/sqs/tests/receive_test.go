@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"sluice/addon/queue"
 	"sluice/broker/brokertest"
+	"sluice/client/queue"
 )
 
 func TestReceiveAttempt_ReturnsTheSameMessages(t *testing.T) {

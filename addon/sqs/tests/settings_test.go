@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/addon/queue"
 	"sluice/broker/brokertest"
+	"sluice/client/queue"
 )
 
 func TestSettings_LeaveStoredMessagesAlone(t *testing.T) {

@@ -25,8 +25,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/addon/queue"
-	"sluice/addon/queue/jobtext"
+	"sluice/client/queue"
+	"sluice/client/queue/jobtext"
 	"sluice/internal/retry"
 )
 

@@ -20,9 +20,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"sluice/addon/doctor/health"
-	"sluice/addon/queue"
 	"sluice/broker/brokertest"
 	"sluice/broker/security/ssl"
+	"sluice/client/queue"
 	"sluice/replication/metadata"
 )
 

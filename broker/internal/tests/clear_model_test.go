@@ -13,8 +13,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	queueclient "sluice/addon/queue"
 	"sluice/broker/brokertest"
+	queueclient "sluice/client/queue"
 )
 
 var clearSeeds = flag.Uint64("clear.seeds", 2, "runs of TestClear_Model")

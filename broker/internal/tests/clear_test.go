@@ -17,9 +17,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	queueclient "sluice/addon/queue"
 	"sluice/broker"
 	"sluice/broker/brokertest"
+	queueclient "sluice/client/queue"
 	"sluice/protocol/record"
 )
 

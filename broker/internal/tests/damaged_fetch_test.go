@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	queues "sluice/addon/queue"
+	queues "sluice/client/queue"
 	"sluice/protocol/record"
 )
 

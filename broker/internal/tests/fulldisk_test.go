@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	queueclient "sluice/addon/queue"
 	"sluice/broker/brokertest"
+	queueclient "sluice/client/queue"
 	"sluice/storage/vfs"
 )
 

@@ -11,10 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/addon/doctor/health"
-	"sluice/addon/queue"
 	"sluice/broker"
 	"sluice/broker/brokertest"
 	"sluice/client"
+	"sluice/client/queue"
 	"sluice/protocol/ext/waitwire"
 	"sluice/protocol/frame"
 	"sluice/protocol/kafkaversion"

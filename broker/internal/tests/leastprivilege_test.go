@@ -16,10 +16,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/addon/doctor/health"
-	queues "sluice/addon/queue"
 	"sluice/broker/brokertest"
 	"sluice/broker/brokertest/apitest"
 	"sluice/broker/config"
+	queues "sluice/client/queue"
 	"sluice/client/quorum"
 	"sluice/internal/auth/acl"
 )

@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/addon/queue"
 	"sluice/broker/brokertest"
+	"sluice/client/queue"
 )
 
 var seeds = flag.Uint64("seeds", 2, "runs of TestQueue_Failovers")

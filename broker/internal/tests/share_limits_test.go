@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/addon/queue"
 	"sluice/broker/brokertest"
+	"sluice/client/queue"
 	"sluice/protocol/ext/queuewire"
 )
 

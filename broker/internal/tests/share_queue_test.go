@@ -14,9 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/addon/queue"
-	"sluice/addon/queue/jobtext"
 	"sluice/broker/brokertest"
+	"sluice/client/queue"
+	"sluice/client/queue/jobtext"
 	"sluice/protocol/ext/queuewire"
 )
 

@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/addon/queue"
 	"sluice/broker/brokertest"
 	"sluice/broker/share/ordertest"
+	"sluice/client/queue"
 )
 
 // sendRounds gives each key a job of each duration. A job's value is its round and its duration.

@@ -12,10 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/addon/doctor/health"
-	"sluice/addon/queue"
-	"sluice/addon/queue/jobtext"
 	"sluice/broker/brokertest"
 	"sluice/client/groups"
+	"sluice/client/queue"
+	"sluice/client/queue/jobtext"
 	"sluice/protocol/ext/queuewire"
 )
 

@@ -9,10 +9,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/addon/queue"
 	"sluice/addon/records/await"
 	"sluice/broker/brokertest"
 	"sluice/broker/config"
+	"sluice/client/queue"
 	"sluice/protocol/ext/queuewire"
 )
 

@@ -18,10 +18,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/addon/queue"
 	"sluice/addon/registry/schemas"
 	"sluice/broker/brokertest"
 	"sluice/broker/node/liveheap"
+	"sluice/client/queue"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/internal/memory"
 )

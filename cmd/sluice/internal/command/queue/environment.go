@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"sluice/addon/queue"
+	"sluice/client/queue"
 )
 
 const variablePrefix = "SLUICE_JOB_"

@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/addon/queue"
+	"sluice/client/queue"
 )
 
 func TestEnvironment(t *testing.T) {

@@ -14,9 +14,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sluice/addon/queue"
 	"sluice/addon/records/pipeline"
 	"sluice/addon/records/recordjson"
+	"sluice/client/queue"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"

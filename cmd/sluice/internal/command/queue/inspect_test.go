@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"sluice/addon/queue"
+	"sluice/client/queue"
 	"sluice/protocol/ext/queuewire"
 )
 

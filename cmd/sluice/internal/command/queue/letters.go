@@ -3,7 +3,7 @@ package queue
 import (
 	"github.com/spf13/cobra"
 
-	"sluice/addon/queue"
+	"sluice/client/queue"
 )
 
 // addLetterFlag defines --letter, and returns the dead letters that it will have named.

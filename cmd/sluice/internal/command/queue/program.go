@@ -9,7 +9,7 @@ import (
 	"os/exec"
 	"time"
 
-	"sluice/addon/queue"
+	"sluice/client/queue"
 )
 
 // `sluice queue work` runs a program for each job. No shell is involved, and a job reaches the program

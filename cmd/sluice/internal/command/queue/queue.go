@@ -1,4 +1,4 @@
-// Package queue is `sluice queue`, the command line of sluice/addon/queue.
+// Package queue is `sluice queue`, the command line of sluice/client/queue.
 package queue
 
 import (
@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"sluice/addon/queue"
+	"sluice/client/queue"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 )

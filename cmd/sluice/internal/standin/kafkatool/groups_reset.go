@@ -12,9 +12,9 @@ import (
 	"strings"
 	"time"
 
-	"sluice/addon/queue"
 	"sluice/client/groups"
 	"sluice/client/offsets"
+	"sluice/client/queue"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/progress"

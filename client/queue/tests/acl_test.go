@@ -10,10 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/addon/queue"
 	"sluice/broker/brokertest"
 	"sluice/broker/config"
 	"sluice/client"
+	"sluice/client/queue"
 	"sluice/protocol/ext/queuewire"
 )
 

@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/addon/queue"
 	"sluice/broker"
 	"sluice/broker/brokertest"
+	"sluice/client/queue"
 	"sluice/protocol/ext/queuewire"
 )
 

@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/addon/queue"
 	"sluice/broker/brokertest"
+	"sluice/client/queue"
 )
 
 func TestPeekLimitsWhatItDecodes(t *testing.T) {

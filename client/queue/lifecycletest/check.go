@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/addon/queue"
 	"sluice/client"
+	"sluice/client/queue"
 	"sluice/internal/retry"
 	"sluice/protocol/ext/queuewire"
 )

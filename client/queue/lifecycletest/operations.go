@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"sluice/addon/queue"
+	"sluice/client/queue"
 	"sluice/protocol/ext/queuewire"
 )
 

@@ -13,11 +13,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/addon/queue"
-	"sluice/addon/queue/jobtext"
 	"sluice/broker"
 	"sluice/broker/brokertest"
 	"sluice/broker/config"
+	"sluice/client/queue"
+	"sluice/client/queue/jobtext"
 )
 
 // crew is a call of Work on queue q. A job named bad is rejected, and one named flaky fails once.

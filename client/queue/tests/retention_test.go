@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/addon/queue"
 	"sluice/broker/brokertest"
 	"sluice/broker/config"
+	"sluice/client/queue"
 	"sluice/client/retention"
 	"sluice/protocol/ext/queuewire"
 )

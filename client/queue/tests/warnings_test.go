@@ -7,9 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/addon/queue"
 	"sluice/broker/brokertest"
 	"sluice/client/groups"
+	"sluice/client/queue"
 )
 
 func wantCreated(w *brokertest.Cluster, spec queue.Spec, warning, counts string) {

@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/addon/queue"
 	"sluice/broker/brokertest"
 	"sluice/client"
+	"sluice/client/queue"
 )
 
 func wantError(w *brokertest.Cluster, want error) func(any, error) {

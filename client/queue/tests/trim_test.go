@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/addon/queue"
 	"sluice/broker/brokertest"
 	"sluice/client"
+	"sluice/client/queue"
 )
 
 func TestRedrive_NamesRefusedLettersAlsoIfItCannotTrim(t *testing.T) {

@@ -11,10 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/addon/queue"
 	"sluice/broker"
 	"sluice/broker/brokertest"
 	"sluice/broker/config"
+	"sluice/client/queue"
 )
 
 // wantLeft checks the topics that exist, and that no group or config of queue q does.
