@@ -62,14 +62,19 @@ export RAPID_SEED ?= 1
 # The longest models of the add-ons, which CI runs as the part `models`.
 export LONG_MODELS := ^Test(MirrorModel|MirrorMigrationModel|RecoverModel|OperatorModel|Operator|Copies_Model)$$
 
-# The linter vets the code, so the tests do not.
-PACKAGES := ./...
+# These packages or their tests link add-ons. internal/lint checks that no other does.
+WITH_ADDONS := addon/... cmd/... examples/... packaging/... broker broker/manage broker/internal/sim client/queue/tests
+PACKAGES = $(filter-out $(addprefix $(shell go list -m)/,$(subst ...,%,$(WITH_ADDONS))),$(shell go list ./...))
 RUN := .
-.PHONY: test
-test: ## check formatting and run the unit tests, or those of PACKAGES that match RUN
+# The linter vets the code, so the tests do not.
+.PHONY: test test-all
+test: ## check formatting and run the broker's tests, or those of PACKAGES that match RUN
 	@unformatted=$$("$$(go env GOROOT)/bin/gofmt" -l cmd addon broker client protocol storage replication internal compat-tests tools) && \
 	  [ -z "$$unformatted" ] || { echo "gofmt these: $$unformatted"; exit 1; }
-	go test -vet=off -run '$(RUN)' -skip '$(LONG_MODELS)' $(PACKAGES)
+	@go test -vet=off -run '$(RUN)' -skip '$(LONG_MODELS)' $(PACKAGES)
+
+test-all: ## also run the tests of the add-ons and the commands, and the simulations
+	@$(MAKE) test PACKAGES=./...
 
 .PHONY: test-addon
 test-addon: ## run the unit tests of one add-on and of its commands, as in ADDON=mirror
@@ -80,7 +85,7 @@ lint: bin/golangci-lint ## run golangci-lint, which includes go vet, on the main
 	bin/golangci-lint run ./...
 
 .PHONY: check
-check: test lint ## run test and lint; use it before a commit
+check: test-all lint ## run test-all and lint; use it before a commit
 
 SINCE ?= main
 .PHONY: mutate

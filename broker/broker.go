@@ -2,140 +2,81 @@
 // several; `sluice serve` uses the same calls. The methods of Broker and Cluster are safe for
 // concurrent use.
 //
+// This package adds the add-ons to [sluice/broker/assembly/broker], which documents the fields and
+// methods of the types.
+//
 // To follow a request, begin with server/read.go, which reads it, and api/table.go, which names its
 // handler, such as api/produce. docs/develop/architecture.md has the map.
 package broker
 
 import (
-	"cmp"
 	"context"
 
-	"go.uber.org/zap"
-
-	"sluice/broker/assembly"
-	"sluice/broker/assembly/adminport"
-	"sluice/broker/assembly/fixture"
-	"sluice/broker/assembly/host"
-	"sluice/broker/assembly/testctl"
+	"sluice/addon/all"
+	"sluice/broker/assembly/broker"
 )
-
-// Broker is a handle on one node: a broker, a controller, or both (process.roles). It stays valid
-// when Controls restarts the node.
-type Broker struct {
-	host     *host.Host
-	slot     *host.Slot
-	controls *Controls
-	log      *zap.Logger
-}
 
 // Start runs a node. It returns when clients can produce or, on a controller-only node, when the
 // node takes part in the quorum. ctx bounds only the start. Errors are written for the operator.
 func Start(ctx context.Context, c Config) (*Broker, error) {
-	c.Log = cmp.Or(c.Log, zap.NewNop())
-	nodes, err := startAll(ctx, c.Log, c)
-	if err != nil {
-		return nil, err
-	}
-	nodes[0].tellOfStoredCluster()
-	return nodes[0], nil
+	return broker.Start(ctx, c, all.Addons()...)
 }
 
-// startAll runs the nodes of one cluster. log is for the events that concern them all.
-func startAll(ctx context.Context, log *zap.Logger, configs ...Config) ([]*Broker, error) {
-	file, err := configs[0].readInit(log)
-	if err != nil {
-		return nil, err
-	}
-	var prepared chan struct{}
-	if file != nil || configs[0].Drill != "" || len(configs) > 1 {
-		prepared = make(chan struct{})
-	}
-	hooks := configs[0].Hooks
-	specs := make([]host.Spec, len(configs))
-	for i, c := range configs {
-		o, err := c.NodeOptions()
-		if err != nil {
-			return nil, err
-		}
-		o.Prepared = prepared
-		specs[i] = host.Spec{Prebound: c.bound, Options: assembly.Options{Options: o, Setup: file, Drill: c.Drill != "", DrillAt: c.DrillAt}}
-	}
-	h := host.New(specs)
-	impl, err := testctl.Attach(h, log)
-	if err != nil {
-		return nil, err
-	}
-	controls := &Controls{impl}
-	nodes := make([]*Broker, len(configs))
-	for i, slot := range h.Slots() {
-		c := configs[i]
-		nodes[i] = &Broker{host: h, slot: slot, controls: controls, log: log}
-		port := adminport.Options{Address: c.Admin, Fallback: c.AdminFallback, Demo: hooks.Demo}
-		if hooks.FixtureKey != "" {
-			port.Fixture = fixture.New(fixture.Options{Key: hooks.FixtureKey, Waits: nodes[i], Node: slot.FreshestNode, Log: log})
-		}
-		slot.SetAdmin(adminport.New(slot, impl, port))
-	}
-	if err := h.Start(ctx); err != nil {
-		return nil, err
-	}
-	if hooks.Started != nil {
-		hooks.Started(h.Nodes)
-	}
-	return nodes, nil
+// StartCluster runs nodes 1 to n in this process and returns when clients can produce to all of
+// them. c applies to every node and must select the dev profile.
+//
+// The nodes use the subdirectories node1, node2, … of the data directory, and consecutive ports;
+// port 0 selects free ones. The default replication factor is min(n, 3).
+func StartCluster(ctx context.Context, c Config, n int) (*Cluster, error) {
+	return broker.StartCluster(ctx, c, n, all.Addons()...)
 }
 
-// Stop shuts the node down: it hands over leadership, completes in-flight requests, flushes and
-// closes the logs, and marks the shutdown as clean. If ctx ends first, Stop aborts in-flight
-// requests and still performs the other steps.
-func (b *Broker) Stop(ctx context.Context) error { return b.host.Retire(ctx, b.slot) }
+// MaxClusterNodes is the largest cluster that StartCluster runs.
+const MaxClusterNodes = broker.MaxClusterNodes
 
-// Ready returns nil if a produce request would succeed. Otherwise it returns the reason: the node
-// is starting, stopping or fenced, or a log directory is offline or full.
-func (b *Broker) Ready() error { return b.slot.Node().Ready() }
+type (
+	// Config configures one node. With only Dev and Ephemeral set, it describes an in-memory broker on
+	// localhost:9092.
+	Config = broker.Config
+	// User is an account of a development broker.
+	User = broker.User
+	// Broker is a handle on one node: a broker, a controller, or both.
+	Broker = broker.Broker
+	// Cluster is several nodes in this process that make up one Kafka cluster.
+	Cluster = broker.Cluster
+	// Topic describes a topic for Broker.CreateTopic.
+	Topic = broker.Topic
 
-// Failed is closed on a fatal error, such as the loss of the metadata log or the last log
-// directory.
-func (b *Broker) Failed() <-chan struct{} { return b.slot.Options().Failure.Happened() }
+	// Controls lets a test inject faults, stop and isolate nodes, advance the clock, save and restore
+	// snapshots, and trace requests (docs/guides/test-controls.md).
+	Controls = broker.Controls
+	// Fault selects requests, and gives them an error, a delay or a dropped connection.
+	Fault = broker.Fault
+	// FaultStatus is a Fault with its ID and its number of Hits.
+	FaultStatus = broker.FaultStatus
+	// TraceFilter selects the requests that Controls.Trace reports.
+	TraceFilter = broker.TraceFilter
+	// TraceEvent is one request and its response.
+	TraceEvent = broker.TraceEvent
+	// NodeStatus is what the controls have done to a node.
+	NodeStatus = broker.NodeStatus
+	// ClockStatus is the time by which data expires.
+	ClockStatus = broker.ClockStatus
+	// Snapshot describes a saved state.
+	Snapshot = broker.Snapshot
+)
 
-// Err returns the fatal error, or nil if there is none.
-func (b *Broker) Err() error { return b.slot.Options().Failure.Err() }
+// The values of Fault.Drop.
+const (
+	DropBefore = broker.DropBefore // close the connection; the request has no effect
+	DropAfter  = broker.DropAfter  // the request takes effect, but its response is lost
+)
 
-// ClusterID is the cluster's id.
-func (b *Broker) ClusterID() string { return b.slot.Node().ClusterID() }
-
-// NodeID is this node's id in the cluster.
-func (b *Broker) NodeID() int32 { return b.slot.ID() }
-
-// Address returns the HOST:PORT of the first client listener, or "" on a controller-only node.
-func (b *Broker) Address() string { return b.slot.Node().Address() }
-
-// ControllerAddress returns the HOST:PORT of the first controller listener, or "" if there is none.
-func (b *Broker) ControllerAddress() string { return b.slot.Node().ControllerAddress() }
-
-// AdminAddress returns the HOST:PORT of the admin HTTP server, or "" if it is off.
-func (b *Broker) AdminAddress() string { return b.slot.AdminAddress() }
-
-// Controls returns the test controls. The nodes of a Cluster share them.
-func (b *Broker) Controls() *Controls { return b.controls }
-
-// ErrResetRefused is returned by Reset and Clear outside the dev profile.
-var ErrResetRefused = testctl.ErrResetRefused
-
-// Reset empties the cluster without a restart. It deletes all topics (and with them groups,
-// transactions and producer state), dynamic configs, ACLs, credentials and quotas, and returns when
-// they are gone. Node ids, the cluster id and features stay. Clients stay connected; requests in
-// flight fail as they do when a topic is deleted. Reset also removes injected faults, and heals and
-// starts the nodes that Controls has isolated, slowed or stopped. It then applies Config.Init again.
-//
-// Reset requires Config.Dev. The admin port's access rule does not apply: the caller owns the broker.
-func (b *Broker) Reset(ctx context.Context) error { return b.controls.impl.Reset(ctx, b.slot) }
-
-// Clear is the reset that running clients survive. It removes the records of all topics and queues,
-// and keeps topics, groups, producer state, schemas, configs, ACLs and users. A running consumer skips
-// the removed records and gets each later one once. Offsets do not start again at 0, and an open
-// transaction loses its earlier records but can go on. Like Reset, Clear undoes the test controls'
-// faults and applies Config.Init again, with its records.
-//
-// Clear requires Config.Dev, and all nodes of the cluster in this process.
-func (b *Broker) Clear(ctx context.Context) error { return b.controls.impl.Clear(ctx, b.slot) }
+var (
+	// ErrResetRefused is returned by Broker.Reset and Broker.Clear outside the dev profile.
+	ErrResetRefused = broker.ErrResetRefused
+	// ErrControlsDisabled is returned by the methods of Controls unless they are enabled.
+	ErrControlsDisabled = broker.ErrControlsDisabled
+	// ErrSnapshotNotFound is wrapped by the error for an unknown snapshot name.
+	ErrSnapshotNotFound = broker.ErrSnapshotNotFound
+)

@@ -47,7 +47,7 @@ jobs:
           python-version: "3.15"
       - if: runner.os == 'Windows'
         run: choco install make --yes --no-progress
-      - run: make test
+      - run: make test-all
       - name: Smoke test with kafka-python
         if: ${{ !cancelled() }}
         run: |

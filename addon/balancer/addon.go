@@ -10,8 +10,11 @@ import (
 	"sluice/replication/metadata"
 )
 
-// Parts returns what a node runs for automatic balancing.
-func Parts(host addon.Host) addon.Parts {
+// Definition is the add-on for automatic balancing.
+var Definition = addon.Definition{Name: "balancer", Parts: partsOf}
+
+func partsOf(node addon.Node) addon.Parts {
+	host := node.Host()
 	var b *Balancer // set by Open, which precedes the other functions
 	return addon.Parts{
 		Open: func(broker *addon.Broker) error {

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"go.uber.org/zap"
@@ -18,10 +17,10 @@ import (
 	"sluice/addon/bucket/objstore"
 	"sluice/addon/bucket/restore"
 	"sluice/addon/bucket/tier"
+	"sluice/addon/registry"
 	"sluice/broker/addon"
 	"sluice/broker/config"
 	"sluice/broker/metrics"
-	"sluice/broker/peer/topiclog"
 	"sluice/broker/service"
 	"sluice/internal/memory"
 	"sluice/protocol/ext/owntopic"
@@ -37,24 +36,17 @@ const ClientID = "sluice-backup"
 // OpenStore opens a broker's store. Only tests change it.
 var OpenStore = objstore.Open
 
-// Options are what the add-on needs besides its host.
-type Options struct {
-	// Drill makes the broker restore a staging copy during its start: the newest state, or that of DrillAt.
-	Drill   bool
-	DrillAt time.Time
-	// Schemas returns the log of the schema registry, once all add-ons are open.
-	Schemas func() topiclog.Log
-	// Client returns a client with every right, which the caller closes.
-	Client func(context.Context) (*kgo.Client, error)
-	// KeepObjects reports whether tiered storage must not delete objects now. It may be nil.
-	KeepObjects func() bool
+// Definition is the add-on for an object store.
+var Definition = addon.Definition{
+	Name: "bucket", Needs: []string{"registry"}, Parts: partsOf, Admin: admin,
+	Controls: addon.Controls{Settle: settle, Rewind: rewind},
 }
 
-// Addon belongs to one run of a node.
+// Addon belongs to one run of a node, and is its offer.
 type Addon struct {
-	host    addon.Host
-	env     addon.Environment
-	options Options
+	node addon.Node
+	host addon.Host
+	env  addon.Environment
 
 	// The node's start sets these, and never replaces them. They stay nil on a node that is no broker.
 	broker *addon.Broker
@@ -67,23 +59,19 @@ type Addon struct {
 	truncations restore.Truncations
 }
 
-// New returns the add-on of a node that has not started.
-func New(host addon.Host, o Options) *Addon {
-	return &Addon{host: host, env: host.Environment(), options: o}
-}
-
-// Parts returns what the node runs.
-func (a *Addon) Parts() addon.Parts {
+func partsOf(n addon.Node) addon.Parts {
+	a := &Addon{node: n, host: n.Host(), env: n.Host().Environment()}
 	parts := addon.Parts{
 		Reports: report.Table{report.OfTiering.From(a.tiering)},
 		// A controller takes part in a restore without a store of its own.
 		Calls: restore.Calls(a.host),
 		Open:  a.open,
 		Close: a.close,
+		Offer: a,
 		// Any broker can lose schemas, and every cluster must then skip their IDs.
 		BeforeLoss: map[string]func() bool{owntopic.Schemas: func() bool { return a.idSkip.Done() }},
 	}
-	if a.options.Drill {
+	if n.Launch().Drill {
 		parts.Prepare = a.runDrill
 	}
 	if a.env.Static.Remote().Store == nil {
@@ -125,7 +113,7 @@ func (a *Addon) openTiered() error {
 		Config: func() tier.Config { return tierConfig(a.host.Config()) }, Topic: b.ReplicaTopic,
 		Request: brokers.Request, PeerTimeMs: restore.PeerTime(brokers), SwapClaim: restore.ClaimSwapper(b.Channel, a.host.Image),
 		ReadOnly: remote.ReadOnly, PreviousOwner: a.env.Static.TieredPreviousOwner(), CacheMemory: a.env.Memory.Pool(memory.TieredCache),
-		CreateTopic: a.createCatalog, KeepObjects: a.options.KeepObjects, Clock: a.env.Clock, Random: cryptorand.Reader, Log: a.env.Log.Named("tiered"),
+		CreateTopic: a.createCatalog, KeepObjects: a.node.HasSnapshots, Clock: a.env.Clock, Random: cryptorand.Reader, Log: a.env.Log.Named("tiered"),
 	})
 	return nil
 }
@@ -138,7 +126,7 @@ func (a *Addon) registered(ctx context.Context) {
 	a.checkStoreOwner(ctx)
 	a.backups = restore.New(restore.Options{
 		Tiered: a.tiered, Config: a.host.Config, Image: a.host.Image, Controller: a.broker.Channel, Brokers: a.broker.Connect("restore"),
-		Schemas: a.options.Schemas(), Client: a.options.Client, CreateCatalog: a.createCatalog, Truncations: &a.truncations,
+		Schemas: addon.Find[*registry.Addon](a.node).Log(), Client: a.client, CreateCatalog: a.createCatalog, Truncations: &a.truncations,
 		Clock: a.env.Clock, Log: a.env.Log.Named("tiered"),
 	})
 }
@@ -178,8 +166,13 @@ func (a *Addon) close() error {
 	return nil
 }
 
+func (a *Addon) client(ctx context.Context) (*kgo.Client, error) {
+	kafka, _, err := registry.ServiceClients(ctx, a.node, ClientID)
+	return kafka, err
+}
+
 // Tiered returns the tiered storage of a node that has started, or nil if it has none.
-func (a *Addon) Tiered() *tier.Service { return a.tiered }
+func Tiered(n addon.Node) *tier.Service { return addon.Find[*Addon](n).tiered }
 
 // Retire deletes the remote segments of the offsets that a partition has discarded on purpose before
 // its leader epoch in t. The end is exclusive.
@@ -190,8 +183,12 @@ func (a *Addon) Retire(ctx context.Context, t *metadata.Topic, index int32, from
 	return a.tiered.Retire(ctx, topicpartition.Key{TopicID: t.ID, Index: index}, from, to, t.Partitions[index].LeaderEpoch)
 }
 
-// Restore rebuilds topics, or the whole cluster, from tiered storage. The node must be serving.
-func (a *Addon) Restore(ctx context.Context, request backup.Request, progress func(string)) (*backup.Report, error) {
+// Restore rebuilds topics, or the whole cluster, from tiered storage.
+func Restore(ctx context.Context, n addon.Node, request backup.Request, progress func(string)) (*backup.Report, error) {
+	if err := n.Serving(); err != nil {
+		return nil, err
+	}
+	a := addon.Find[*Addon](n)
 	if a.backups == nil {
 		return nil, errors.New("this node has no tiered storage: ask a broker that was started with --tiered-storage")
 	}

@@ -5,7 +5,7 @@ import (
 	"context"
 	"time"
 
-	"sluice/addon/bucket/tier"
+	"sluice/addon/bucket"
 	"sluice/addon/console/call"
 	"sluice/addon/console/history"
 	"sluice/addon/console/report"
@@ -16,8 +16,11 @@ import (
 	"sluice/internal/clock"
 )
 
-// LevelOf returns what the console may do on a node. access is sluice.console.access.
-func LevelOf(access string, dev bool) call.Level {
+// Definition is the add-on for the console.
+var Definition = addon.Definition{Name: "console", Needs: []string{"bucket", "registry"}, Parts: partsOf, Admin: admin}
+
+// levelOf returns what the console may do on a node. access is sluice.console.access.
+func levelOf(access string, dev bool) call.Level {
 	level := call.Metadata
 	if dev {
 		level = call.Write
@@ -25,12 +28,12 @@ func LevelOf(access string, dev bool) call.Level {
 	return cmp.Or(call.Level(access), level)
 }
 
-// Parts returns what a broker runs for the consoles of all nodes, which their admin ports serve. With
-// the console off that is nothing, so the broker serves no other node's either. tiered returns nil
-// without tiered storage.
-func Parts(host addon.Host, tiered func() *tier.Service) addon.Parts {
+// partsOf returns what a broker runs for the consoles of all nodes, which their admin ports serve. With
+// the console off that is nothing, so the broker serves no other node's either.
+func partsOf(n addon.Node) addon.Parts {
+	host := n.Host()
 	env := host.Environment()
-	if LevelOf(env.Static.ConsoleAccess, env.Dev) == call.Off {
+	if levelOf(env.Static.ConsoleAccess, env.Dev) == call.Off {
 		return addon.Parts{}
 	}
 	var past history.Store
@@ -39,7 +42,7 @@ func Parts(host addon.Host, tiered func() *tier.Service) addon.Parts {
 		m := broker.Monitor
 		return report.Reporter{
 			Image: host.Image, Replicas: broker.Replicas, Activity: m.Activity, Connections: m.Connections,
-			History: &past, Tiered: tiered(), Telemetry: m.Telemetry,
+			History: &past, Tiered: bucket.Tiered(n), Telemetry: m.Telemetry,
 		}.Report(query)
 	}
 	return addon.Parts{

@@ -16,10 +16,13 @@ import (
 	"sluice/replication/metadata"
 )
 
-// Addon belongs to one run of a node.
+// Definition is the add-on for the schema registry, and for the validation of records.
+var Definition = addon.Definition{Name: "registry", Parts: partsOf}
+
+// Addon belongs to one run of a node, and is its offer.
 type Addon struct {
-	host   addon.Host
-	mirror func(*metadata.Image) string
+	host addon.Host
+	node addon.Node
 
 	// The node's start sets these, and never replaces them. They stay zero on a node that is no broker.
 	broker    *addon.Broker
@@ -28,25 +31,28 @@ type Addon struct {
 	server    *Server // also nil if the endpoint is off
 }
 
-// NewAddon returns the add-on of a node that has not started. mirror names a mirror that copies schemas
-// into the registry, or returns "".
-func NewAddon(host addon.Host, mirror func(*metadata.Image) string) *Addon {
-	return &Addon{host: host, mirror: mirror}
+// A Mirror is the offer of an add-on that copies schemas into the registry. It names the mirror that does so,
+// or returns "".
+type Mirror func(*metadata.Image) string
+
+func (a *Addon) mirror() string {
+	if name := addon.Find[Mirror](a.node); name != nil {
+		return name(a.host.Image())
+	}
+	return ""
 }
 
-// EndpointKey is the addon.Endpoint.Key of the registry.
-const EndpointKey = "schema_registry"
-
-// Parts returns what the node runs.
-func (a *Addon) Parts() addon.Parts {
+func partsOf(n addon.Node) addon.Parts {
+	a := &Addon{node: n, host: n.Host()}
 	return addon.Parts{
 		Endpoint: &addon.Endpoint{
 			Address: a.host.Environment().Static.SchemaRegistryAddress(), Open: a.openServer,
-			Name: "schema registry", Flag: "--schema-registry", Config: "sluice.schema.registry.address", Key: EndpointKey,
+			Name: "schema registry", Flag: "--schema-registry", Config: "sluice.schema.registry.address", Key: addon.RegistryEndpoint,
 		},
 		Open:    a.open,
 		Close:   a.close,
 		Schemas: &a.validator,
+		Offer:   a,
 	}
 }
 
@@ -71,7 +77,7 @@ func (a *Addon) openServer(listener net.Listener) (_ addon.Server, err error) {
 	a.server, err = New(listener, Options{
 		Store: a.validator.Store, Schemas: a.validator.Schemas, Config: a.host.Config,
 		IDEpoch:       func() idepoch.Epoch { return idepoch.Of(a.host.Image().NextProducerID()) },
-		Mirror:        func() string { return a.mirror(a.host.Image()) },
+		Mirror:        a.mirror,
 		Authenticator: w.Authenticator, Authorizer: w.Authorizer, Audit: w.Audit, Refusals: w.Refusals, TLS: w.TLS, MaxConnections: w.MaxConnections,
 		Responded: func(status int) { a.broker.Monitor.Metrics.HTTPResponded(PortName, status) },
 		Memory:    env.Memory, ClusterID: a.broker.ClusterID, Version: env.Version, Log: env.Log,

@@ -10,11 +10,11 @@ import (
 	"sluice/protocol/ext/report"
 )
 
-// EndpointKey is the addon.Endpoint.Key of the SQS endpoint.
-const EndpointKey = "sqs"
+// Definition is the add-on for SQS.
+var Definition = addon.Definition{Name: "sqs", Parts: partsOf}
 
-// Parts returns what a node runs for SQS.
-func Parts(host addon.Host) addon.Parts {
+func partsOf(node addon.Node) addon.Parts {
+	host := node.Host()
 	env := host.Environment()
 	// Open sets these, and precedes the other functions.
 	var options Options
@@ -37,7 +37,7 @@ func Parts(host addon.Host) addon.Parts {
 		Open:    open,
 		Reports: report.Table{report.OfExpiringKey.From(func() *report.ExpiringKey { return expiring.report(host.Image()) })},
 		Endpoint: &addon.Endpoint{
-			Address: env.Static.SQSAddress(), Name: "SQS", Flag: "--sqs", Config: "sluice.sqs.address", Key: EndpointKey,
+			Address: env.Static.SQSAddress(), Name: "SQS", Flag: "--sqs", Config: "sluice.sqs.address", Key: addon.SQSEndpoint,
 			Check: func() error {
 				_, err := accountsOf(env.Static)
 				return err

@@ -1,5 +1,6 @@
-// Package addon is the boundary between a node and the add-ons in addon. The node offers a
-// Host, and an add-on returns its Parts. broker/assembly lists the add-ons; the node knows none.
+// Package addon is the boundary between a node and the add-ons in addon. An add-on has a
+// Definition, which addon/all lists; the broker knows none. The node offers a Host, and the add-on
+// returns its Parts.
 //
 // The package has only what today's add-ons need. Prefer a service, a report or a call to a new hook.
 package addon
@@ -32,6 +33,8 @@ type Parts struct {
 	Metrics func(*metrics.State)
 	// Endpoint is its HTTP API.
 	Endpoint *Endpoint
+	// Offer is what Find returns to its routes, its controls and other add-ons.
+	Offer any
 
 	// The steps of a broker's life, in their order. Only Prepare also runs on a node that is no broker.
 
@@ -64,6 +67,12 @@ type Parts struct {
 	// Rebalanced follows each rebalance of a group that the broker coordinates. It must not block.
 	Rebalanced func(group.Rebalance)
 }
+
+// The values of Endpoint.Key.
+const (
+	SQSEndpoint      = "sqs"
+	RegistryEndpoint = "schema_registry"
+)
 
 // An Endpoint is an HTTP API of a broker, on an address of its own.
 type Endpoint struct {

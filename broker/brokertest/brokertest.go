@@ -15,8 +15,8 @@
 // start and stop alone, as processes do. With NewOnDisks they can also crash, on disks that a test can
 // damage.
 //
-// Importing this package links the whole broker, which takes seconds for each test binary. Add such
-// tests to a package that imports it already.
+// A cluster has only the add-ons in Addons. Importing this package links the whole broker, which takes
+// seconds for each test binary. Add such tests to a package that imports it already.
 package brokertest
 
 import (
@@ -33,8 +33,8 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
-	"sluice/broker"
 	"sluice/broker/assembly"
+	"sluice/broker/assembly/broker"
 	"sluice/broker/memnet"
 	"sluice/client/queue"
 	"sluice/client/queue/jobtext"
@@ -156,14 +156,14 @@ func start(ctx context.Context, t *testing.T, nodes int, config broker.Config) (
 	config = withDefaults(config)
 	config.Hooks.Started = c.follow
 	if nodes == 1 {
-		node, err := broker.Start(ctx, config)
+		node, err := startNode(ctx, config)
 		if err != nil {
 			return nil, err
 		}
 		c.Nodes, c.stop = []*broker.Broker{node}, node.Stop
 		c.active = func() *broker.Broker { return node }
 	} else {
-		cluster, err := broker.StartCluster(ctx, config, nodes)
+		cluster, err := startCluster(ctx, config, nodes)
 		if err != nil {
 			return nil, err
 		}

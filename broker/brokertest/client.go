@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
-	"sluice/broker"
 	"sluice/broker/assembly"
+	"sluice/broker/assembly/broker"
 	"sluice/client/queue"
 )
 

@@ -3,7 +3,7 @@ package brokertest
 import (
 	"context"
 
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 )
 
 // Controls are the test controls, with the waits that most tests need after a stop or a start. A test

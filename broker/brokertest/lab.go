@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 )
 
 // A Lab is a Cluster with admin ports, for tests that follow the topic "t" through injected faults.

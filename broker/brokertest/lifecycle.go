@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"sluice/broker"
 	"sluice/broker/assembly"
+	"sluice/broker/assembly/broker"
 	"sluice/broker/security/ssl"
 	"sluice/storage/vfs"
 )
@@ -74,7 +74,7 @@ func (s *Separate) launch(ctx context.Context, ids []int32) {
 		starting := make(chan started, 1)
 		s.runs[s.index(id)] = run{starting: starting, abort: abort}
 		go func() {
-			result.node, result.err = broker.Start(ctx, config)
+			result.node, result.err = startNode(ctx, config)
 			starting <- result
 		}()
 	}

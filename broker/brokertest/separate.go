@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"go.uber.org/zap"
 
-	"sluice/broker"
 	"sluice/broker/assembly"
+	"sluice/broker/assembly/broker"
 	"sluice/broker/config"
 	"sluice/broker/memnet"
 	"sluice/broker/security/ssl"

@@ -6,8 +6,9 @@ import (
 	"errors"
 	"maps"
 
+	"sluice/addon/all"
 	"sluice/addon/console/demo"
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 	"sluice/broker/security/ssl"
 )
 
@@ -23,11 +24,12 @@ type Demo struct {
 func StartDemo(ctx context.Context, c broker.Config) (*Demo, error) {
 	overrides := demo.BrokerConfigs()
 	maps.Copy(overrides, c.Overrides)
-	c.Dev, c.Ephemeral, c.Overrides, c.Hooks.Demo = true, true, overrides, demo.New()
+	c.Dev, c.Ephemeral, c.Overrides = true, true, overrides
 	if c.Overrides["sluice.schema.registry.address"] == "" {
 		c.SchemaRegistry = cmp.Or(c.SchemaRegistry, "localhost:0")
 	}
-	cluster, err := broker.StartCluster(ctx, c, 3)
+	clients := demo.New()
+	cluster, err := broker.StartCluster(ctx, c, 3, append(all.Addons(), clients.Definition())...)
 	if err != nil {
 		return nil, err
 	}
@@ -35,7 +37,7 @@ func StartDemo(ctx context.Context, c broker.Config) (*Demo, error) {
 	if c.Network != nil {
 		dial = c.Network.DialContext
 	}
-	d := &Demo{cluster, c.Hooks.Demo}
+	d := &Demo{cluster, clients}
 	if err := d.clients.Start(ctx, cluster.Addresses(), cluster.Nodes()[0].SchemaRegistryURL(), dial); err != nil {
 		return nil, errors.Join(err, d.Stop(ctx))
 	}

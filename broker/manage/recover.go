@@ -1,3 +1,5 @@
+// Package manage has what the commands do with a broker.Config and an add-on besides serving: they recover a
+// node from its disks, and run the demo. Programs should run those commands instead.
 package manage
 
 import (
@@ -24,7 +26,7 @@ type NodeRecovery struct {
 type NodeRecoveryOptions struct {
 	Reports  [][]byte  // results of Report on nodes that cannot answer
 	At       time.Time // to restore to, or zero
-	SCRAM    []string  // credentials for recovered metadata, as in Formatting
+	SCRAM    []string  // credentials for recovered metadata, as in the Formatting of a new node
 	Commands plan.Commands
 }
 

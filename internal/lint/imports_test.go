@@ -99,6 +99,8 @@ func TestImports_Refused(t *testing.T) {
 		"addon/bucket/tier":   module + "/broker/node",
 		"cmd/sluice":          module + "/broker/brokertest",
 		"broker/coordinator":  module + "/addon/sqs",
+		"broker/assembly":     module + "/addon/console",
+		"addon/console":       module + "/broker/assembly/host",
 		"addon/registry":      module + "/addon/sqs",
 		"broker/api":          module + "/client",
 		"broker/share":        module + "/broker",
@@ -138,8 +140,15 @@ func TestAddonImports_AreUsed(t *testing.T) {
 	}
 }
 
-// Kafka's part of Sluice must build and pass its tests without any add-on.
+// Kafka's part of Sluice must build and pass its tests without any add-on. Otherwise `make test` would
+// compile that add-on, and an edit in it would rerun those tests.
 func TestBroker_LinksNoAddon(t *testing.T) {
+	exempt := strings.Fields(strings.Join(captures(`(?m)^WITH_ADDONS := (.*)`, repositoryFile(t, "Makefile")), " "))
+	for _, core := range []string{"broker/assembly/broker", "broker/brokertest", "broker/internal/tests"} {
+		if matches(exempt, core) {
+			t.Errorf("WITH_ADDONS in the Makefile takes %s out of `make test`", core)
+		}
+	}
 	byPath := map[string]goPackage{}
 	for _, p := range listPackages(t) {
 		byPath[p.ImportPath] = p
@@ -162,11 +171,12 @@ func TestBroker_LinksNoAddon(t *testing.T) {
 		return nil
 	}
 	for _, p := range byPath {
-		if addonOf(p.name()) != "" || layerOf(p.name()) <= layerOf(entrance) || matches(testsOnWholeProduct, p.name()) {
+		if matches(exempt, p.name()) {
 			continue
 		}
 		if way := wayToAddon(slices.Concat(p.Imports, p.TestImports, p.XTestImports), map[string]bool{}); way != nil {
-			t.Errorf("%s or its test links an add-on, through %s", p.name(), strings.Join(way, " and "))
+			t.Errorf("%s or its test links an add-on, through %s: import sluice/broker/assembly/broker in place of sluice/broker, "+
+				"or move the test to the add-on's tests or to addon/all/tests", p.name(), strings.Join(way, " and "))
 		}
 	}
 }

@@ -3,7 +3,7 @@
 // it.
 //
 // In the tables, "a/..." stands for package a and those below it. The rules apply to source files:
-// a test may import anything, except that those of the broker link no add-on.
+// a test may import anything, except that the broker's link no add-on (WITH_ADDONS in the Makefile).
 package lint
 
 import "strings"
@@ -14,8 +14,9 @@ var layers = strings.Fields(`
 	broker/brokertest/... broker/coordinator/golden
 	examples/... packaging/stage cmd/... cmd/sluice/internal/command/format cmd/sluice/internal/command/serve
 	cmd/sluice/internal/standin/... cmd/sluice/internal/command/... cmd/sluice/internal/cli/...
-	broker/internal/... broker/manage broker broker/assembly/...
+	broker/internal/... broker/manage broker
 	addon/...
+	broker/assembly/...
 	broker/node/... broker/addon broker/api/... broker/web/... broker/share/... broker/afterloss broker/txnflow
 	broker/testhook/... broker/peer/... broker/security/... broker/backend broker/metrics/... broker/coordinator/...
 	broker/fetchsession broker/delayed broker/cutoff broker/server/... broker/service broker/config broker/memnet
@@ -23,23 +24,23 @@ var layers = strings.Fields(`
 	replication/... storage/... protocol/... internal/...`)
 
 // entrance is the last layer that links add-ons.
-const entrance = "broker/assembly"
+const entrance = "broker"
 
 // addonImports gives the add-ons, which are the folders of addon, that a package may import. The
 // layers down to the entrance may import any, and an add-on its own packages. The broker has no entry.
 var addonImports = map[string][]string{
-	"addon/bucket/...":   {"registry"},
-	"addon/console/...":  {"bucket", "doctor", "mirror", "records", "recovery", "registry", "setup"},
-	"addon/doctor/...":   {"mirror"},
-	"addon/mirror/...":   {"bucket", "registry"},
-	"addon/records/...":  {"registry"},
-	"addon/recovery/...": {"bucket", "doctor"},
-	"addon/setup/...":    {"mirror", "records", "registry"},
-	"addon/sqs/...":      {"setup"},
+	"addon/all":           {"balancer", "bucket", "console", "doctor", "fixture", "mirror", "recovery", "registry", "setup", "sqs"},
+	"addon/bucket/...":    {"registry"},
+	"addon/console/...":   {"bucket", "doctor", "mirror", "records", "recovery", "registry", "setup"},
+	"addon/doctor/...":    {"mirror"},
+	"addon/fixture":       {"records", "registry"},
+	"addon/mirror/...":    {"bucket", "registry"},
+	"addon/records/...":   {"registry"},
+	"addon/recovery/...":  {"bucket", "doctor"},
+	"addon/setup/...":     {"mirror", "records", "registry"},
+	"addon/setup/initial": {"sqs"}, // for ElasticMQ's file
+	"addon/sqs/...":       {"setup"},
 }
-
-// testsOnWholeProduct are the packages below the assembly whose tests start brokers with all add-ons.
-var testsOnWholeProduct = []string{"client/tests"}
 
 // A ban forbids imports that the layers would allow.
 type ban struct {
@@ -48,7 +49,7 @@ type ban struct {
 }
 
 var bans = []ban{
-	{[]string{"addon/..."}, []string{"broker/node", "broker/api", "broker/api/pipeline"}, "an add-on gets what it needs from its addon.Host"},
+	{[]string{"addon/..."}, []string{"broker/assembly/...", "broker/node", "broker/api", "broker/api/pipeline"}, "an add-on gets what it needs from its addon.Host"},
 	{[]string{"broker/api/..."}, []string{"replication/replica", "replication/controller"}, "handlers use the interfaces of broker/backend"},
 	{[]string{"storage/...", "protocol/codec", "protocol/frame", "protocol/record"}, []string{"net/..."}, "only drivers use the network"},
 }
@@ -109,7 +110,7 @@ var pure = []string{
 // All others take the time or a clock as an argument, so tests can move it.
 var systemTime = []string{
 	// Programs and clients.
-	"cmd/...", "examples/...", "client/...", "broker/brokertest/...", "broker/brokertest/apitest", "broker/assembly/fixture",
+	"cmd/...", "examples/...", "client/...", "broker/brokertest/...", "broker/brokertest/apitest", "addon/fixture",
 	"addon/doctor/...", "addon/mirror/mirrors",
 	"addon/records/await", "addon/records/replay", "addon/recovery/...",
 	"addon/registry/schemas", "addon/setup/provision",

@@ -212,7 +212,7 @@ func TestOuterTestsOf(t *testing.T) {
 		"client/queue":                      "client/queue/tests cmd/sluice",
 		"addon/bucket/tier":                 "addon/bucket/tests cmd/sluice",
 		"client/groups":                     "client/tests cmd/sluice",
-		"broker/share":                      "broker/internal/tests",
+		"broker/share":                      "broker/internal/tests addon/all/tests",
 		"cmd/sluice/internal/command/topic": "cmd/sluice",
 		"cmd/sluice":                        "",
 		"broker/coordinator/txn":            "",

@@ -17,9 +17,10 @@ var outerTests = []struct {
 	packages *regexp.Regexp
 	dirs     []string // $1 stands for the first submatch
 }{
+	{regexp.MustCompile(`^addon/fixture$`), []string{"addon/all/tests", "addon/records/tests"}},
 	{regexp.MustCompile(`^(addon/[^/]+|client/queue|client)(/.*)?$`), []string{"$1/tests", "cmd/sluice"}},
-	{regexp.MustCompile(`^broker/assembly(/.*)?$`), []string{"broker", "broker/internal/tests"}},
-	{regexp.MustCompile(`^broker/(addon|afterloss|api|backend|node|peer|security|server|service|share|testhook|txnflow|web)(/.*)?$`), []string{"broker/internal/tests"}},
+	{regexp.MustCompile(`^broker/assembly(/.*)?$`), []string{"broker/internal/tests", "addon/all/tests", "broker"}},
+	{regexp.MustCompile(`^broker/(addon|afterloss|api|backend|node|peer|security|server|service|share|testhook|txnflow|web)(/.*)?$`), []string{"broker/internal/tests", "addon/all/tests"}},
 	{regexp.MustCompile(`^cmd/sluice/.*$`), []string{"cmd/sluice"}},
 }
 

@@ -19,7 +19,7 @@ import (
 	addon "sluice/addon/bucket"
 	"sluice/addon/bucket/backup"
 	"sluice/addon/bucket/objstore"
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 	"sluice/protocol/ext/bucket"
 	"sluice/storage/vfs"
 )

@@ -16,7 +16,7 @@ import (
 
 	"sluice/addon/bucket/backup"
 	"sluice/addon/bucket/objstore"
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 	"sluice/client/queue"
 	"sluice/internal/clock"
 	"sluice/storage/vfs"

@@ -15,7 +15,7 @@ import (
 
 	"sluice/addon/bucket/backup"
 	"sluice/addon/doctor/health"
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 	"sluice/broker/brokertest"
 	"sluice/broker/memnet"
 )

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"sluice/addon/bucket/backup"
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 )
 
 func TestWrongClock_HidesNoSuccessor(t *testing.T) {

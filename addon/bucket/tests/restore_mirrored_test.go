@@ -15,7 +15,7 @@ import (
 	"sluice/addon/bucket/backup"
 	"sluice/addon/bucket/catalog"
 	"sluice/addon/mirror/mirrors"
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 	"sluice/broker/brokertest"
 	"sluice/protocol/ext/mirror"
 	"sluice/protocol/ext/mirror/definition"

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/addon/bucket/backup"
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 )
 
 func TestRound_EndsWhileTopicsComeAndGo(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 	addon "sluice/addon/bucket"
 	"sluice/addon/bucket/layout"
 	"sluice/addon/bucket/objstore"
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 	"sluice/internal/progress"
 	"sluice/protocol/ext/bucket"
 	"sluice/storage/vfs"

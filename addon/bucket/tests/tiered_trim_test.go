@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 )
 
 const segmentList = "__remote_log_metadata"

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/addon/registry/schemas"
+	"sluice/broker/addon"
 	"sluice/client"
 )
 
@@ -52,6 +53,11 @@ func New() *Demo {
 	d := &Demo{producers: map[string]*kgo.Client{}, steps: map[string]*stepState{}}
 	d.ctx, d.cancel = context.WithCancel(context.Background())
 	return d
+}
+
+// Definition returns an add-on that offers d to the console of each node, which then serves the tour.
+func (d *Demo) Definition() addon.Definition {
+	return addon.Definition{Name: "demo", Parts: func(addon.Node) addon.Parts { return addon.Parts{Offer: d} }}
 }
 
 // Start creates the sample topics and schemas, and starts their traffic. ctx bounds only the start, and a

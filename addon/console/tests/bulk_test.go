@@ -3,7 +3,7 @@ package tests
 import (
 	"testing"
 
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 )
 
 // A bulk action spares what its dialog did not show.

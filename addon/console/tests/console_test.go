@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 )
 
 // fill creates a topic with a partition on each broker, and the record "hello" in both.

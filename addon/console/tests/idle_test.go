@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 )
 
 // A consumer moves no high watermark, and its traffic must still end the recorder's idle turns.

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"golang.org/x/sync/errgroup"
 
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 )
 
 func TestListsInPages(t *testing.T) {

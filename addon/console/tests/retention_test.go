@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 )
 
 func TestAShorterRetentionIsForecastAndTakesEffect(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"sluice/addon/records/pipeline"
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 )
 
 func TestAnExportHasWhatItsSearchHasCovered(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 )
 
 // TestEveryRouteUnderATopicRefusesARecreatedOne takes the routes from their table, so a new one cannot forget the ID.

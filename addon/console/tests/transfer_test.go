@@ -21,7 +21,7 @@ import (
 	"sluice/addon/records/recordcsv"
 	"sluice/addon/records/recordjson"
 	"sluice/addon/registry/schemas"
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 	"sluice/internal/textfile"
 )
 

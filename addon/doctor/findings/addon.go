@@ -8,8 +8,8 @@ import (
 )
 
 // Parts returns what a node runs for the metric sluice_findings.
-func Parts(host addon.Host) addon.Parts {
-	e := &Evaluator{Image: host.Image, Clock: clock.System()}
+func Parts(n addon.Node) addon.Parts {
+	e := &Evaluator{Image: n.Host().Image, Clock: clock.System()}
 	return addon.Parts{
 		Open: func(b *addon.Broker) error {
 			e.Controller = b.Channel

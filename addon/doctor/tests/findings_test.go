@@ -20,8 +20,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/assembly/broker"
 	"sluice/broker/brokertest"
-	"sluice/broker/manage"
 	"sluice/client/quorum"
 )
 
@@ -148,7 +148,7 @@ func newDynamicQuorum(t *testing.T) *brokertest.Separate {
 	for id := range c.Configs {
 		delete(c.Configs[id].Properties, "controller.quorum.voters")
 		c.Configs[id].Admin = "localhost:0"
-		c.Must(manage.Format(c.Configs[id], manage.Formatting{ClusterID: brokertest.ClusterID, InitialControllers: strings.Join(voters, ",")}))
+		c.Must(broker.Format(c.Configs[id], broker.Formatting{ClusterID: brokertest.ClusterID, InitialControllers: strings.Join(voters, ",")}))
 	}
 	c.StartNodes()
 	return c
@@ -163,10 +163,10 @@ func TestFindings_LostVoter(t *testing.T) {
 		wantFindings(c, 0, "broker-fenced", "voter-down")
 
 		c.Configs[2].Properties["log.dirs"] = t.TempDir()
-		if _, err := manage.Format(c.Configs[2], manage.Formatting{ClusterID: brokertest.ClusterID, Standalone: true}); err == nil || !strings.Contains(err.Error(), "already has a quorum") {
+		if _, err := broker.Format(c.Configs[2], broker.Formatting{ClusterID: brokertest.ClusterID, Standalone: true}); err == nil || !strings.Contains(err.Error(), "already has a quorum") {
 			t.Fatalf("a second --standalone: %v", err)
 		}
-		c.Must(manage.Format(c.Configs[2], manage.Formatting{ClusterID: brokertest.ClusterID, NoInitialControllers: true}))
+		c.Must(broker.Format(c.Configs[2], broker.Formatting{ClusterID: brokertest.ClusterID, NoInitialControllers: true}))
 		c.StartNodes(2)
 		wantFindings(c, 0, "voter-replaced")
 
@@ -177,10 +177,10 @@ func TestFindings_LostVoter(t *testing.T) {
 		c.Must(err)
 		c.Must(cl.Request(t.Context(), &kmsg.RemoveRaftVoterRequest{VoterID: 2, VoterDirectoryID: q.CurrentVoters[2].ReplicaDirectoryID}))
 		c.Configs[2].Properties["log.dirs"] = t.TempDir()
-		c.Must(manage.Format(c.Configs[2], manage.Formatting{ClusterID: "YW5vdGhlci1jbHVzdGVyMQ", Standalone: true}))
+		c.Must(broker.Format(c.Configs[2], broker.Formatting{ClusterID: "YW5vdGhlci1jbHVzdGVyMQ", Standalone: true}))
 		c.Configs[2].Properties["log.dirs"] = t.TempDir()
 		c.Configs[2].Properties["controller.quorum.bootstrap.servers"] = "node2:9093"
-		c.Must(manage.Format(c.Configs[2], manage.Formatting{ClusterID: brokertest.ClusterID, Standalone: true}))
+		c.Must(broker.Format(c.Configs[2], broker.Formatting{ClusterID: brokertest.ClusterID, Standalone: true}))
 		c.Must(c.TryStartNodes(2)) // two clusters do not converge
 		wantFindings(c, 0, "broker-fenced", "two-clusters")
 	})

@@ -7,7 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/addon/bucket"
 	"sluice/addon/mirror/status"
+	"sluice/addon/registry"
 	"sluice/addon/registry/schemas"
 	"sluice/broker/addon"
 	"sluice/broker/metrics"
@@ -18,10 +20,13 @@ import (
 	"sluice/replication/metadata"
 )
 
-// Parts returns what a node runs for mirrors. clients is Options.Clients.
-func Parts(host addon.Host, clients func(context.Context) (*kgo.Client, *schemas.Client, error), retire Retire) addon.Parts {
-	n := &onNode{host: host, clients: clients, retire: retire}
+// Definition is the add-on for mirrors.
+var Definition = addon.Definition{Name: "mirror", Needs: []string{"bucket", "registry"}, Parts: partsOf}
+
+func partsOf(node addon.Node) addon.Parts {
+	n := &onNode{node: node, host: node.Host()}
 	return addon.Parts{
+		Offer:    registry.Mirror(RegistryMirror),
 		Open:     n.open,
 		Apply:    func(*metadata.Delta) { n.mirrors.Apply() },
 		Services: n.services,
@@ -34,8 +39,7 @@ func Parts(host addon.Host, clients func(context.Context) (*kgo.Client, *schemas
 // onNode is the add-on in one run of a node.
 type onNode struct {
 	host    addon.Host
-	clients func(context.Context) (*kgo.Client, *schemas.Client, error)
-	retire  Retire
+	node    addon.Node
 	mirrors *Mirrors // set by open; nil on a node that is no broker
 }
 
@@ -43,11 +47,16 @@ func (n *onNode) open(b *addon.Broker) error {
 	env := n.host.Environment()
 	n.mirrors = New(Options{
 		Self: env.ID, Image: b.AppliedImage, CatchUp: b.CatchUp, Replicas: b.Replicas, State: b.State,
-		Controller: b.Channel.Request, Brokers: b.Connect("mirror"), Clients: n.clients, Retire: n.retire, AwaitBrokers: b.AwaitBrokers,
-		Dial: env.Dial, Environ: env.Environ, LoginDir: env.Static.MirrorLoginDir, AllowIfNoACL: env.Static.ACLPolicy().AllowIfNoACL,
-		Random: cryptorand.Reader, Clock: clock.System(), NowMs: env.Clock.NowMs, Log: env.Log.Named("mirror"),
+		Controller: b.Channel.Request, Brokers: b.Connect("mirror"), Clients: n.clients, Retire: addon.Find[*bucket.Addon](n.node).Retire,
+		AwaitBrokers: b.AwaitBrokers, Dial: env.Dial, Environ: env.Environ, LoginDir: env.Static.MirrorLoginDir,
+		AllowIfNoACL: env.Static.ACLPolicy().AllowIfNoACL, Random: cryptorand.Reader, Clock: clock.System(),
+		NowMs: env.Clock.NowMs, Log: env.Log.Named("mirror"),
 	})
 	return nil
+}
+
+func (n *onNode) clients(ctx context.Context) (*kgo.Client, *schemas.Client, error) {
+	return registry.ServiceClients(ctx, n.node, ClientID)
 }
 
 func (n *onNode) services() []service.Service {

@@ -18,7 +18,7 @@ import (
 	"sluice/addon/mirror/mirrors"
 	"sluice/addon/mirror/plan"
 	"sluice/addon/mirror/status"
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 	"sluice/client/access"
 	"sluice/internal/auth/acl"
 	"sluice/internal/retry"

@@ -18,7 +18,7 @@ import (
 	"sluice/addon/doctor/health"
 	"sluice/addon/mirror/mirroring"
 	"sluice/addon/mirror/mirrors"
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 	"sluice/broker/brokertest"
 )
 

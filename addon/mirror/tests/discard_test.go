@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	bucketaddon "sluice/addon/bucket"
 	"sluice/addon/bucket/backup"
 	"sluice/addon/mirror/mirrors"
 	"sluice/addon/mirror/status"
@@ -226,7 +227,7 @@ func TestMirrorDiscard_OfAllRecordsOutlastsAFailover(t *testing.T) {
 		l.Must(os.CopyFS(bucket, os.DirFS(before))) // as if it had been down since the drill
 		l.standby.recoverFrom(dataDisks, l.standby.IDs())
 		l.switchOver(mirrors.Stop{Force: true})
-		report, err := l.standby.Internals(l.standby.IDs()[0]).Restore(l.Context(), backup.Request{Repair: true}, func(string) {})
+		report, err := bucketaddon.Restore(l.Context(), l.standby.Internals(l.standby.IDs()[0]), backup.Request{Repair: true}, func(string) {})
 		l.Must(err)
 		l.Equal(report.Missing, "[]")
 		l.Send("t", "real")

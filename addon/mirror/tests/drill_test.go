@@ -14,7 +14,7 @@ import (
 	"sluice/addon/mirror/mirrors"
 	"sluice/addon/mirror/status"
 	"sluice/addon/registry/schemas"
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 	"sluice/client/access"
 	"sluice/client/queue"
 	"sluice/internal/auth/acl"

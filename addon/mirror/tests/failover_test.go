@@ -14,7 +14,7 @@ import (
 
 	"sluice/addon/mirror/mirrors"
 	"sluice/addon/mirror/status"
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 	"sluice/broker/brokertest"
 	"sluice/broker/brokertest/newwork"
 	"sluice/internal/auth/credentials"

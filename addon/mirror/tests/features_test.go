@@ -22,7 +22,7 @@ import (
 	"sluice/addon/registry/schemas"
 	"sluice/addon/setup"
 	"sluice/addon/setup/provision"
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 	"sluice/broker/brokertest"
 	"sluice/broker/config"
 	"sluice/client/access"

@@ -15,7 +15,7 @@ import (
 	"sluice/addon/mirror/mirrors"
 	"sluice/addon/mirror/plan"
 	"sluice/addon/mirror/status"
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 	"sluice/broker/brokertest"
 )
 

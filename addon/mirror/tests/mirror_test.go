@@ -15,7 +15,7 @@ import (
 	"sluice/addon/doctor/health"
 	"sluice/addon/mirror/mirrors"
 	"sluice/addon/mirror/status"
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 	"sluice/broker/brokertest/newwork"
 	"sluice/client"
 	"sluice/protocol/ext/mirror"

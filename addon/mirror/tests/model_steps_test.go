@@ -9,10 +9,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/addon/bucket"
 	"sluice/addon/bucket/backup"
 	"sluice/addon/mirror/mirrors"
 	"sluice/addon/mirror/status"
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 	"sluice/protocol/ext/mirror"
 )
 
@@ -59,7 +60,7 @@ func (m *model) drill() {
 	m.Pass(time.Duration(m.rng.Int64N(int64(uploads))))
 	m.rejoin()
 	m.settle(status.Discards)
-	report, err := m.standby.Internals(m.standby.IDs()[0]).Restore(m.Context(), backup.Request{Repair: true, DryRun: true}, func(string) {})
+	report, err := bucket.Restore(m.Context(), m.standby.Internals(m.standby.IDs()[0]), backup.Request{Repair: true, DryRun: true}, func(string) {})
 	m.Must(err)
 	m.Equal(report.Missing, "[]")
 }

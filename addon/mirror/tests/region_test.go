@@ -15,10 +15,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/addon/bucket"
 	"sluice/addon/bucket/backup"
 	"sluice/addon/mirror/mirroring"
 	"sluice/addon/recovery"
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 	"sluice/broker/brokertest"
 	"sluice/broker/config"
 	"sluice/broker/manage"
@@ -159,7 +160,7 @@ func (r *region) recoverFrom(l loss, nodes []int32) {
 	cluster := &recovery.Cluster{
 		Connect: func(context.Context) (*kgo.Client, error) { return r.Client(), nil }, Timeout: 10 * time.Second,
 		Restore: func(ctx context.Context, request backup.Request) (*backup.Report, error) {
-			return r.Internals(nodes[0]).Restore(ctx, request, func(string) {})
+			return bucket.Restore(ctx, r.Internals(nodes[0]), request, func(string) {})
 		},
 	}
 	outcome := run(cluster)

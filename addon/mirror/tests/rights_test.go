@@ -10,7 +10,7 @@ import (
 
 	"sluice/addon/mirror/mirrors"
 	"sluice/addon/mirror/status"
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 	"sluice/broker/brokertest"
 	"sluice/broker/config"
 	"sluice/client/access"

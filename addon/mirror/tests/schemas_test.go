@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/addon/registry/schemas"
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 	"sluice/client"
 	"sluice/protocol/ext/mirror"
 	"sluice/protocol/ext/mirror/definition"

@@ -22,7 +22,7 @@ import (
 	"sluice/addon/mirror/mirrors"
 	"sluice/addon/mirror/status"
 	"sluice/addon/registry/schemas"
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 	"sluice/broker/brokertest"
 	"sluice/broker/memnet"
 	"sluice/client"

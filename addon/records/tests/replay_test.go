@@ -19,7 +19,7 @@ import (
 
 	"sluice/addon/records/pipeline"
 	"sluice/addon/records/replay"
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 	"sluice/broker/brokertest"
 	"sluice/client"
 	"sluice/client/offsets"

@@ -15,8 +15,11 @@ func NodeIn(env addon.Environment) Node {
 	}
 }
 
-// Parts returns what a running node of any role does for a recovery.
-func Parts(host addon.Host) addon.Parts {
+// Definition is the add-on for what a running node of any role does for a recovery.
+var Definition = addon.Definition{Name: "recovery", Parts: partsOf}
+
+func partsOf(node addon.Node) addon.Parts {
+	host := node.Host()
 	n := NodeIn(host.Environment())
 	survey := func(_ context.Context, q query) (*Report, error) { return n.answer(q, host) }
 	return addon.Parts{Calls: noderpc.Table{noderpc.Survey: noderpc.JSON(survey)}, BeforeDiscard: n.CheckDiscard}

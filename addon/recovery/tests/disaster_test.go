@@ -14,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/addon/bucket"
 	"sluice/addon/bucket/backup"
 	"sluice/addon/recovery"
 	"sluice/addon/recovery/plan"
@@ -168,7 +169,7 @@ func describePlan(p *plan.Plan) string {
 func (d *disaster) restore(ctx context.Context, request backup.Request) (*backup.Report, error) {
 	for _, id := range d.IDs() {
 		if b := d.Node(id); b != nil && b.Ready() == nil {
-			return d.Internals(id).Restore(ctx, request, func(string) {})
+			return bucket.Restore(ctx, d.Internals(id), request, func(string) {})
 		}
 	}
 	return nil, errors.New("no broker is ready")

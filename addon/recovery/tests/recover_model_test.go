@@ -24,7 +24,7 @@ import (
 
 	"sluice/addon/recovery"
 	"sluice/addon/recovery/plan"
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 	"sluice/broker/brokertest"
 	"sluice/broker/brokertest/newwork"
 	"sluice/client/queue"

@@ -14,7 +14,7 @@ import (
 
 	"sluice/addon/bucket/backup"
 	"sluice/addon/recovery"
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 )
 
 var undeletion = backup.Request{Selection: backup.Selection{Topics: []string{"t"}}}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/cockroachdb/datadriven"
 
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 )
 
 // Each line of a script is "METHOD PATH [BODY]". Between backquotes, a body has text that becomes a

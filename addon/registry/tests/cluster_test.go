@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 	"sluice/internal/clock"
 	batches "sluice/protocol/record"
 )

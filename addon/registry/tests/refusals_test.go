@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 	"sluice/client"
 	"sluice/protocol/ext/report"
 )

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 	batches "sluice/protocol/record"
 	"sluice/protocol/schemawire"
 )

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 	"sluice/broker/brokertest"
 )
 

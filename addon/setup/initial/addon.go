@@ -10,10 +10,9 @@ import (
 	"net"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
 	"go.uber.org/zap"
 
-	"sluice/addon/registry/schemas"
+	"sluice/addon/registry"
 	"sluice/addon/setup"
 	"sluice/addon/setup/provision"
 	"sluice/broker/addon"
@@ -28,36 +27,36 @@ const entryTimeout = time.Minute
 
 var dialRetries = retry.Policy{First: 250 * time.Millisecond, Patience: 5 * time.Second}
 
-// Clients returns clients that act as a super user. The caller closes the first. The second is nil
-// without a registry.
-type Clients func(context.Context) (*kgo.Client, *schemas.Client, error)
+// Definition is the add-on for the set-up file.
+var Definition = addon.Definition{Name: "setup", Needs: []string{"registry"}, Load: load}
 
-// Addon belongs to one run of a node.
-type Addon struct {
-	env     addon.Environment
-	file    *setup.File // nil without one
-	clients Clients
-}
-
-// New returns the add-on of a node that has not started. file may be nil.
-func New(host addon.Host, file *setup.File, clients Clients) *Addon {
-	return &Addon{env: host.Environment(), file: file, clients: clients}
-}
-
-// Parts returns what the node runs.
-func (a *Addon) Parts() addon.Parts {
-	if a.file == nil {
-		return addon.Parts{}
+func load(l addon.Launch) (addon.Definition, error) {
+	d := addon.Definition{Name: "setup"}
+	file, err := read(l)
+	if err != nil || file == nil {
+		return d, err
 	}
-	return addon.Parts{Prepare: a.prepare}
+	on := func(n addon.Node) *onNode { return &onNode{node: n, env: n.Host().Environment(), file: file} }
+	d.Parts = func(n addon.Node) addon.Parts { return addon.Parts{Prepare: on(n).prepare} }
+	d.Controls.Reset = func(ctx context.Context, n addon.Node) error { return on(n).apply(ctx, "") }
+	// A new round writes the file's records also to the topics that have had records.
+	d.Controls.Clear = func(ctx context.Context, n addon.Node) error { return on(n).apply(ctx, rand.Text()) }
+	return d, nil
 }
 
-func (a *Addon) prepare(ctx context.Context) error {
+// onNode is the add-on in one run of a node.
+type onNode struct {
+	node addon.Node
+	env  addon.Environment
+	file *setup.File
+}
+
+func (a *onNode) prepare(ctx context.Context) error {
 	if !a.env.Static.IsBroker {
 		return errors.New("a set-up file is given to a node without the broker role: give it to one of the brokers")
 	}
 	// Another broker is in the metadata just before it accepts connections, which must not fail this start.
-	return dialRetries.Do(ctx, isDialError, func() error { return a.Apply(ctx) })
+	return dialRetries.Do(ctx, isDialError, func() error { return a.apply(ctx, "") })
 }
 
 func isDialError(err error) bool {
@@ -65,22 +64,13 @@ func isDialError(err error) bool {
 	return ofNetwork && operation.Op == "dial"
 }
 
-// Apply applies the file, if there is one.
-func (a *Addon) Apply(ctx context.Context) error { return a.apply(ctx, "") }
-
-// SeedAgain is Apply, but writes the file's records also to the topics that have had records.
-func (a *Addon) SeedAgain(ctx context.Context) error { return a.apply(ctx, rand.Text()) }
-
-func (a *Addon) apply(ctx context.Context, seedRound string) error {
-	if a.file == nil {
-		return nil
-	}
-	kafka, registry, err := a.clients(ctx)
+func (a *onNode) apply(ctx context.Context, seedRound string) error {
+	kafka, subjects, err := registry.OperatorClients(ctx, a.node, ClientID)
 	if err != nil {
 		return err
 	}
 	defer kafka.Close()
-	cluster := provision.Cluster{Kafka: kafka, Registry: registry, Timeout: entryTimeout}
+	cluster := provision.Cluster{Kafka: kafka, Registry: subjects, Timeout: entryTimeout}
 	options := provision.Options{Environ: a.env.Environ, SetPasswords: true, Lenient: true, SeedRound: seedRound}
 	plan, err := cluster.Plan(ctx, a.file, options)
 	if errors.Is(err, provision.ErrNoRegistry) {

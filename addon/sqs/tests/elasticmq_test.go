@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"sluice/addon/sqs/elasticmq"
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 	"sluice/broker/brokertest"
 )
 

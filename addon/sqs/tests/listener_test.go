@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 	"sluice/broker/brokertest"
 	"sluice/broker/config"
 )

@@ -1,5 +1,5 @@
 // Package adminport assembles a node's admin port from the HTTP base, the guard, the test controls
-// and the console (docs/operate/admin-port.md).
+// and the add-ons' routes (docs/operate/admin-port.md).
 //
 // The port outlives a node that the test controls stop or restart. A handler therefore asks the slot
 // for the node on each request, and keeps none of its components.
@@ -17,9 +17,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/addon/console/demo"
+	"sluice/broker/addon"
 	"sluice/broker/assembly"
-	"sluice/broker/assembly/fixture"
 	"sluice/broker/assembly/host"
 	"sluice/broker/assembly/testctl"
 	"sluice/broker/config"
@@ -40,10 +39,8 @@ const shutdownTimeout = time.Second
 
 // Options configure a Port.
 type Options struct {
-	Address  string         // HOST:PORT; empty or "off" disables the port
-	Fallback bool           // select a free port if that of Address is in use
-	Demo     *demo.Demo     // serves the guided tour; may be nil
-	Fixture  *fixture.Calls // nil unless a test fixture has started the process
+	Address  string // HOST:PORT; empty or "off" disables the port
+	Fallback bool   // select a free port if that of Address is in use
 }
 
 // Port is the admin port of one node. It implements host.Admin.
@@ -55,18 +52,16 @@ type Port struct {
 	// Both are set by Open, and stay nil if the port is off.
 	server        *admin.Server
 	api           *route.API
-	guard         guard.Guard // set by Open
+	guard         guard.Guard   // set by Open
+	addons        []addon.Admin // set by Open
 	warnOfScraper sync.Once
 	// scrape caches the metrics handler of the node's latest run.
 	scrape atomic.Pointer[scrapeHandler]
-	// checkingStop has an element while /can-stop runs. The route needs no login, so its callers take
-	// turns, which bounds their load on the controller.
-	checkingStop chan struct{}
 }
 
 // New returns a port that is not open yet.
 func New(slot *host.Slot, controls *testctl.Controls, o Options) *Port {
-	return &Port{options: o, slot: slot, controls: controls, checkingStop: make(chan struct{}, 1)}
+	return &Port{options: o, slot: slot, controls: controls}
 }
 
 // Open implements host.Admin.
@@ -75,10 +70,7 @@ func (p *Port) Open(first *assembly.Node) error {
 		return nil
 	}
 	o := p.slot.Options()
-	if err := checkExternalRegistry(o.Static.ConsoleSchemaRegistry()); err != nil {
-		return err
-	}
-	// The guard comes first, because an error in its configuration must not leave the port bound.
+	// The guard and the add-ons come first, because an error in their configuration must not leave the port bound.
 	g, err := guard.New(o.Static, guard.Options{
 		Address:  p.options.Address,
 		Config:   func() *config.Broker { return p.slot.Node().Settings() },
@@ -87,15 +79,18 @@ func (p *Port) Open(first *assembly.Node) error {
 	if err != nil {
 		return err
 	}
+	if err := p.openAddons(g); err != nil {
+		return err
+	}
 	listener, err := p.listen()
 	if err != nil {
 		return err
 	}
 	p.guard = g
-	p.api = route.New(Dialect, g, p.Routes())
+	p.api = route.New(Dialect, g, p.routes())
 	p.api.Memory = func() *memory.Pool { return p.slot.Node().Memory().Pool(memory.HTTP) }
 	p.server = admin.New(admin.Options{
-		Middleware:     func(next http.Handler) http.Handler { return g.Browsers(p.admitFixture(p.hideConsole(next))) },
+		Middleware:     func(next http.Handler) http.Handler { return g.Browsers(p.wrap(next)) },
 		MaxConnections: p.maxConnections(), API: p.api,
 		Listener: listener, Metrics: http.HandlerFunc(p.serveMetrics), Log: o.Log,
 		Ready:     func() error { return p.slot.Node().Ready() },
@@ -109,7 +104,7 @@ func (p *Port) Open(first *assembly.Node) error {
 }
 
 func (p *Port) maxConnections() int {
-	if p.options.Fixture != nil { // each wait holds a connection, and logs in memory need no files
+	if p.slot.Options().Launch.FixtureKey != "" { // each wait holds a connection, and logs in memory need no files
 		return vfs.MaxOpenFiles() / 4
 	}
 	return vfs.FilesOfAdmin()
@@ -132,8 +127,10 @@ func (p *Port) Interrupt() {
 	if p.api != nil {
 		p.api.Close()
 	}
-	if p.options.Fixture != nil {
-		p.options.Fixture.Close()
+	for _, a := range p.addons {
+		if a.Interrupt != nil {
+			a.Interrupt()
+		}
 	}
 }
 

@@ -3,9 +3,7 @@
 package hooks
 
 import (
-	"sluice/addon/console/demo"
 	"sluice/broker/assembly"
-	"sluice/broker/assembly/fixture"
 	"sluice/broker/node"
 	"sluice/broker/security/ssl"
 	"sluice/internal/clock"
@@ -19,8 +17,7 @@ type Hooks struct {
 	Route func(ssl.Dialer) ssl.Dialer // wraps the dialer for other nodes; it needs broker.Config.Network
 	// FixtureKey makes the admin ports serve a test fixture's calls, below /KEY.
 	FixtureKey string
-	Clients    *fixture.Clients // counts the nodes' connections
-	Demo       *demo.Demo       // serves the guided tour
+	Clients    *Clients // counts the nodes' connections
 	// Started is called before a successful start returns. latest returns the last run of each node, in order of id.
 	Started func(latest func() []*assembly.Node)
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"sluice/broker/addon"
 	"sluice/broker/assembly"
 	"sluice/broker/config"
 	"sluice/broker/node"
@@ -130,6 +131,15 @@ func (s *Slot) FreshestNode() (*assembly.Node, error) {
 		}
 	}
 	return best, nil
+}
+
+// ForAddons returns the slot as add-ons see it.
+func (s *Slot) ForAddons() addon.Slot {
+	return addon.Slot{
+		Own:      func() addon.Node { return s.Node() },
+		Freshest: func() (addon.Node, error) { return s.FreshestNode() },
+		All:      func() []addon.Node { return assembly.ForAddons(s.Nodes()) },
+	}
 }
 
 // start begins a new run of the node.

@@ -11,6 +11,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"sluice/broker/addon"
 	"sluice/broker/assembly"
 	"sluice/broker/assembly/host"
 	"sluice/broker/testhook/cleared"
@@ -52,7 +53,7 @@ func (c *Controls) clearLocked(ctx context.Context, s *host.Slot) error {
 	}
 	// Queues go first, or one could write the dead letter of an old record to an emptied topic.
 	for _, n := range c.reachable() {
-		if err := pollUntil(ctx, func() error { return n.Shares().FinishAll(ctx) }); err != nil {
+		if err := addon.PollUntil(ctx, func() error { return n.Shares().FinishAll(ctx) }); err != nil {
 			return fmt.Errorf("purge the queues of node %d: %w", n.ID(), err)
 		}
 	}
@@ -63,13 +64,13 @@ func (c *Controls) clearLocked(ctx context.Context, s *host.Slot) error {
 	// The offsets go before the logs, or a fetch in between would get OFFSET_OUT_OF_RANGE.
 	c.cleared.Store(ends)
 	for _, n := range c.reachable() {
-		if err := pollUntil(ctx, func() error { return advanceStarts(n, ends) }); err != nil {
+		if err := addon.PollUntil(ctx, func() error { return advanceStarts(n, ends) }); err != nil {
 			return fmt.Errorf("node %d: %w", n.ID(), err)
 		}
 		n.Replicas().SaveLogStartOffsets()
 		n.ForgetRefusals()
 	}
-	if err := own.Setup.SeedAgain(ctx); err != nil {
+	if err := c.clearAddons(ctx, own); err != nil {
 		return err
 	}
 	s.Options().Log.Info("reset", zap.Bool("keep_clients", true), zap.Int("partitions", len(ends)), zap.Duration("took", time.Since(began)))
@@ -112,7 +113,7 @@ func (c *Controls) committedEnds(ctx context.Context) (cleared.Offsets, error) {
 // watermark alone would leave the records that were acknowledged with acks=1, or by an earlier leader.
 func (c *Controls) committedEnd(ctx context.Context, p topicpartition.Key) (end int64, _ error) {
 	endEpoch := record.NoLeaderEpoch
-	err := pollUntil(ctx, func() error {
+	err := addon.PollUntil(ctx, func() error {
 		t, exists := c.newestImage().TopicByID(p.TopicID)
 		if !exists {
 			end = 0

@@ -8,6 +8,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"sluice/broker/addon"
 	"sluice/broker/backend"
 	"sluice/internal/clock"
 	"sluice/replication/replica"
@@ -41,7 +42,7 @@ func (c *Controls) AdvanceClock(ctx context.Context, d time.Duration) error {
 			return err
 		}
 		for _, n := range c.reachable() { // the advance starts a retention check, which must know the newest queue
-			err = errors.Join(err, pollUntil(ctx, func() error { return n.Sweeper().SweepNow(ctx) }))
+			err = errors.Join(err, addon.PollUntil(ctx, func() error { return n.Sweeper().SweepNow(ctx) }))
 		}
 		c.aging.Lock()
 		for _, n := range c.host.Nodes() {
@@ -54,17 +55,17 @@ func (c *Controls) AdvanceClock(ctx context.Context, d time.Duration) error {
 		c.log.Info("clock advanced", zap.Duration("by", d), zap.Duration("offset", now.Offset()))
 		nodes := c.reachable()
 		for _, n := range nodes { // first, because an open transaction holds back compaction
-			err = errors.Join(err, pollUntil(ctx, func() error { return n.Transactions().CheckTimeouts(ctx) }))
+			err = errors.Join(err, addon.PollUntil(ctx, func() error { return n.Transactions().CheckTimeouts(ctx) }))
 		}
 		for _, n := range nodes { // before retention, which waits for the queues
-			err = errors.Join(err, pollUntil(ctx, func() error { return n.Sweeper().SweepNow(ctx) }))
+			err = errors.Join(err, addon.PollUntil(ctx, func() error { return n.Sweeper().SweepNow(ctx) }))
 		}
-		err = errors.Join(err, c.settleTiered(ctx))
+		err = errors.Join(err, c.settleAddons(ctx))
 		for _, n := range nodes {
 			err = errors.Join(err, n.Replicas().CleanNow(ctx))
 		}
 		for _, n := range nodes { // last, because an idle offset stays as long as its record
-			err = errors.Join(err, pollUntil(ctx, func() error { return n.Groups().ExpireOffsets(ctx) }))
+			err = errors.Join(err, addon.PollUntil(ctx, func() error { return n.Groups().ExpireOffsets(ctx) }))
 		}
 		if err != nil {
 			return fmt.Errorf("the clock has advanced, but not every effect is complete: %w", err)

@@ -28,7 +28,7 @@ func (c instruments) Adapt(s *host.Slot, o *assembly.Options) {
 	if c.Enabled() != nil {
 		return
 	}
-	o.KeepObjects = c.hasSnapshots
+	o.HasSnapshots = c.hasSnapshots
 	o.Test.Fetching = &c.fetching
 	o.Test.ExpiryClock = c.clock.Load()
 	o.Test.LogTime = agedLogTime{clock.OrSystem(o.Clock), c.Controls}

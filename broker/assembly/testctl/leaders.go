@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/addon"
 	"sluice/broker/assembly"
 	"sluice/protocol/codec"
 	"sluice/replication/isr"
@@ -92,7 +93,7 @@ func (c *Controls) alterLocked(ctx context.Context, via *assembly.Node, requests
 // spreadLeadersLocked waits for full ISRs and elects the preferred leaders. After a restart of all nodes,
 // the one that stopped last would otherwise lead every partition.
 func (c *Controls) spreadLeadersLocked(ctx context.Context) error {
-	return pollUntil(ctx, func() error {
+	return addon.PollUntil(ctx, func() error {
 		n, err := c.newestLocked()
 		if err != nil {
 			return err

@@ -9,6 +9,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"sluice/broker/addon"
 	"sluice/broker/assembly/host"
 	"sluice/broker/testhook/fault"
 	"sluice/replication/metadata"
@@ -171,7 +172,7 @@ func (c *Controls) undoLocked(ctx context.Context) error {
 	if err := c.resumeLocked(ctx, slots...); err != nil || len(slots) < max(2, len(c.slots)) {
 		return err
 	}
-	return pollUntil(ctx, c.checkUnfenced)
+	return addon.PollUntil(ctx, c.checkUnfenced)
 }
 
 // checkUnfenced returns nil if all nodes agree that they serve clients, under one controller.

@@ -82,7 +82,7 @@ func (c *Controls) empty(ctx context.Context, s *host.Slot) error {
 		n.ForgetDeletedTopics()
 		n.ForgetRefusals()
 	}
-	if err := own.Setup.Apply(ctx); err != nil {
+	if err := c.resetAddons(ctx, own); err != nil {
 		return err
 	}
 	s.Options().Log.Info("reset", zap.Int("topics", topics), zap.Duration("took", time.Since(began)))

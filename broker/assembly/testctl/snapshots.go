@@ -7,8 +7,6 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/addon/bucket/catalog"
-	"sluice/addon/bucket/term"
 	"sluice/broker/assembly/testctl/snapshot"
 	"sluice/broker/node/datadir"
 	"sluice/internal/clock"
@@ -38,11 +36,9 @@ func (c *Controls) RestoreSnapshot(ctx context.Context, name string) error {
 		if err != nil {
 			return err
 		}
-		var uploaded []*catalog.Segment
-		var claim term.Claim
+		var resumeAddons func(context.Context) error
 		err = c.whileStoppedLocked(ctx, "snapshot restored", name, func() error {
-			uploaded = c.remoteSegments()
-			claim = c.remoteClaim()
+			resumeAddons = c.rewindAddons()
 			c.retireProducerIDs()
 			if err := c.store().Restore(name); err != nil {
 				return err
@@ -56,8 +52,14 @@ func (c *Controls) RestoreSnapshot(ctx context.Context, name string) error {
 		if err != nil {
 			return err
 		}
-		return c.reclaim(ctx, claim, uploaded)
+		return resumeAddons(ctx)
 	}))
+}
+
+// hasSnapshots is the assembly.Options.HasSnapshots of every node.
+func (c *Controls) hasSnapshots() bool {
+	saved, err := c.store().List()
+	return err != nil || len(saved) > 0
 }
 
 // retireProducerIDs keeps the stopped nodes from issuing again any ID that their metadata has allocated.

@@ -8,7 +8,6 @@ package testctl
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"slices"
 	"sync"
@@ -26,7 +25,6 @@ import (
 	"sluice/broker/testhook/trace"
 	"sluice/broker/web"
 	"sluice/internal/clock"
-	"sluice/internal/retry"
 )
 
 // ErrDisabled is returned by the methods of Controls unless they are enabled.
@@ -137,14 +135,6 @@ func (c *Controls) checkWholeCluster() error {
 // reachable returns the nodes that are running and not isolated.
 func (c *Controls) reachable() []*assembly.Node {
 	return slices.DeleteFunc(c.host.Nodes(), func(n *assembly.Node) bool { return !n.Running() || c.links.Isolated(n.ID()) })
-}
-
-// pollUntil retries check until it returns nil or ctx ends.
-func pollUntil(ctx context.Context, check func() error) error {
-	if err := (retry.Policy{First: time.Millisecond, Max: 20 * time.Millisecond}).Do(ctx, nil, check); err != nil {
-		return fmt.Errorf("%w: %w", err, ctx.Err())
-	}
-	return nil
 }
 
 func invalidf(format string, args ...any) error {

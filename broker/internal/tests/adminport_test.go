@@ -3,7 +3,7 @@ package tests
 import (
 	"testing"
 
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 	"sluice/broker/brokertest"
 )
 

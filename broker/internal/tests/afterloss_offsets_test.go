@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"sluice/broker"
 	"sluice/broker/afterloss"
+	"sluice/broker/assembly/broker"
 	"sluice/broker/brokertest"
 	"sluice/storage/vfs"
 )

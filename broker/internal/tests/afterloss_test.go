@@ -19,10 +19,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"sluice/addon/doctor/health"
 	"sluice/broker/brokertest"
 	"sluice/broker/security/ssl"
+	"sluice/client"
 	"sluice/client/queue"
+	"sluice/protocol/ext/report"
 	"sluice/replication/metadata"
 )
 
@@ -161,20 +162,16 @@ func (c lossy) offsetOf(group string) int64 {
 	return offsets["t"][0].At
 }
 
-// skipping returns what doctor says of groups that skip records.
-func (c lossy) skipping() (texts []string) {
-	cluster := health.Cluster{HasController: true}
+// skipping returns the repair of each group that the brokers report to skip records.
+func (c lossy) skipping() (repairs []string) {
 	for _, id := range c.IDs() {
-		b, err := health.ReadBroker(c.Context(), c.Kafka.Broker(int(id)), id, health.Reading{Configs: true})
+		configs, err := client.BrokerConfigs(c.Context(), c.Kafka.Broker(int(id)), "read the stale offsets", id, report.OfStaleOffsets.Name())
 		c.Must(err)
-		cluster.Brokers = append(cluster.Brokers, b)
-	}
-	for _, f := range health.Check(cluster) {
-		if f.Code == "group-skips-records" {
-			texts = append(texts, fmt.Sprint(f))
+		for _, stale := range report.OfStaleOffsets.In(configs).First {
+			repairs = append(repairs, stale.Repair())
 		}
 	}
-	return texts
+	return repairs
 }
 
 func (c lossy) sendEach(topic string, values ...string) {

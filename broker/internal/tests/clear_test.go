@@ -4,8 +4,6 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -17,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 	"sluice/broker/brokertest"
 	queueclient "sluice/client/queue"
 	"sluice/protocol/record"
@@ -145,27 +143,6 @@ func TestClear_EmptiesQueuesUnderAWorker(t *testing.T) {
 		c.Pass(time.Minute)
 		c.Counts("jobs", "")
 		c.Problems("jobs", "")
-	})
-}
-
-func TestClear_SeedsAgainAndSurvivesARestart(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		config := broker.Config{DataDir: t.TempDir(), Init: filepath.Join(t.TempDir(), "setup.yaml")}
-		const file = "topics: [{name: prices, partitions: 1, configs: {cleanup.policy: compact}, records: [{key: a, value: one}, {key: b, value: two}]}]"
-		if err := os.WriteFile(config.Init, []byte(file), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		c := brokertest.Start(t, 1, config)
-		for range 2 {
-			c.Send("prices", "c:three")
-			c.Clear()
-			c.Clear()
-			c.Equal(storedValues(c, "prices"), "[one two]")
-		}
-		c.Stop()
-		c = brokertest.Start(t, 1, config)
-		c.Equal(storedValues(c, "prices"), "[one two]")
 	})
 }
 

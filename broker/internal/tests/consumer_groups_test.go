@@ -16,7 +16,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 	"sluice/broker/brokertest"
 )
 

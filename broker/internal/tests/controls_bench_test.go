@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 )
 
 func benchBroker(b *testing.B, c broker.Config) (*broker.Controls, *kgo.Client) {

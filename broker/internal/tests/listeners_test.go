@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 	"sluice/broker/brokertest"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 	"sluice/broker/brokertest"
 	"sluice/storage/vfs"
 )

@@ -13,8 +13,8 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
+	"sluice/broker/assembly/broker"
 	"sluice/broker/brokertest"
-	"sluice/broker/manage"
 )
 
 // startFormatted formats the nodes' disks with the given SCRAM accounts, and starts them.
@@ -22,7 +22,7 @@ func startFormatted(c *brokertest.Separate, accounts ...string) {
 	c.Helper()
 	c.UseDisks()
 	for _, node := range c.Configs {
-		c.Must(manage.Format(node, manage.Formatting{ClusterID: brokertest.ClusterID, SCRAM: accounts}))
+		c.Must(broker.Format(node, broker.Formatting{ClusterID: brokertest.ClusterID, SCRAM: accounts}))
 	}
 	c.StartNodes()
 }

@@ -17,9 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 	"sluice/broker/brokertest"
-	"sluice/broker/manage"
 )
 
 // max.decompressed.message.bytes limits single records. A search by time must not mistake a batch
@@ -83,10 +82,10 @@ func TestStart_RequiresFormattedLogDirectories(t *testing.T) {
 	}
 	const id = "MkU3OEVBNTcwNTJENDM2Qg"
 	refused(a, "`sluice format --config FILE --cluster-id \"$(sluice random-uuid)\" --standalone`")
-	if _, err := manage.Format(c, manage.Formatting{ClusterID: id}); err == nil || !strings.Contains(err.Error(), "add --standalone") {
+	if _, err := broker.Format(c, broker.Formatting{ClusterID: id}); err == nil || !strings.Contains(err.Error(), "add --standalone") {
 		t.Errorf("formatted without a word about voters: %v", err)
 	}
-	if _, err := manage.Format(c, manage.Formatting{ClusterID: id, Standalone: true}); err != nil {
+	if _, err := broker.Format(c, broker.Formatting{ClusterID: id, Standalone: true}); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.Rename(b, b+".away"); err != nil {
@@ -96,7 +95,7 @@ func TestStart_RequiresFormattedLogDirectories(t *testing.T) {
 	if _, err := os.Stat(b); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("the missing directory was made: %v", err)
 	}
-	if added, err := manage.Format(c, manage.Formatting{ClusterID: id, Standalone: true, IgnoreFormatted: true}); err != nil || len(added) != 1 {
+	if added, err := broker.Format(c, broker.Formatting{ClusterID: id, Standalone: true, IgnoreFormatted: true}); err != nil || len(added) != 1 {
 		t.Errorf("formatted %v, %v; want the new directory", added, err)
 	}
 }

@@ -2,24 +2,19 @@ package tests
 
 import (
 	"bytes"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker"
+	"sluice/broker/assembly/broker"
 	"sluice/broker/brokertest"
 	"sluice/broker/brokertest/apitest"
-	"sluice/broker/metrics/telemetry"
 	"sluice/protocol/compress"
 )
 
@@ -68,17 +63,6 @@ func (w *telemetryWorld) push(offer *kmsg.GetTelemetrySubscriptionsResponse, req
 	request.ClientInstanceID = offer.ClientInstanceID
 	request.SubscriptionID += offer.SubscriptionID
 	return kerr.ErrorForCode(w.ask(&request).(*kmsg.PushTelemetryResponse).ErrorCode)
-}
-
-func (w *telemetryWorld) pushes() []telemetry.Push {
-	client := w.HTTP()
-	request, err := http.NewRequestWithContext(w.Context(), http.MethodGet, "http://"+w.Nodes[0].AdminAddress()+"/api/v1/console/clients", nil)
-	w.Must(err)
-	response, err := client.Do(request)
-	w.Must(err)
-	var list struct{ Pushes []telemetry.Push }
-	w.Must(errors.Join(json.NewDecoder(response.Body).Decode(&list), response.Body.Close()))
-	return list.Pushes
 }
 
 func TestAPIs_AreAdvertisedOnlyWithASubscription(t *testing.T) {
@@ -148,25 +132,5 @@ func TestPush_HasKafkasErrors(t *testing.T) {
 		w.equal("the last", w.push(offer, push{Terminating: true}), nil)
 		w.Pass(time.Second)
 		w.equal("after the last", w.push(offer, push{}), kerr.InvalidRequest)
-	})
-}
-
-func TestConsole_ShowsARealClientUntilItCloses(t *testing.T) {
-	t.Parallel()
-	runTelemetry(t, 3, func(w *telemetryWorld) {
-		w.subscribe("s", "metrics=*", "interval.ms=1000", "match=client_id=shop")
-		client := w.Client(kgo.ClientID("shop"), kgo.AllowAutoTopicCreation())
-		defer client.Close()
-		for range 50 {
-			w.Must(client.ProduceSync(w.Context(), &kgo.Record{Topic: "t"}).FirstErr())
-			w.Pass(100 * time.Millisecond)
-		}
-		pushes := w.pushes()
-		if len(pushes) != 1 || pushes[0].ClientID != "shop" { // in virtual time, it has no latency to report
-			w.Fatalf("the console has %+v", pushes)
-		}
-		client.Close()
-		w.Pass(2 * time.Minute)
-		w.equal("after the client's end", w.pushes(), "[]")
 	})
 }

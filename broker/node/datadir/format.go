@@ -22,7 +22,7 @@ import (
 	"sluice/storage/vfs"
 )
 
-// Formatting mirrors manage.Formatting, which documents the fields.
+// Formatting mirrors broker.Formatting, which documents the fields.
 type Formatting struct {
 	ClusterID            string
 	IgnoreFormatted      bool

@@ -8,8 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sluice/broker"
-	"sluice/broker/manage"
+	"sluice/broker/assembly/broker"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/local"
@@ -22,7 +21,7 @@ func NewCommand() *cobra.Command {
 	var file, release string
 	var set, given []string
 	var image bool
-	var f manage.Formatting
+	var f broker.Formatting
 	cmd := &cobra.Command{
 		Use:   "format --config FILE --cluster-id ID",
 		Short: "Format the log directories of a properties file",
@@ -75,7 +74,7 @@ controller.quorum.bootstrap.servers shows that the cluster already has a quorum.
 			if err != nil {
 				return err
 			}
-			dirs, err := manage.Format(c, f)
+			dirs, err := broker.Format(c, f)
 			if err != nil {
 				return err
 			}

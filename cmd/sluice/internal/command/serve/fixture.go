@@ -19,8 +19,8 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 
+	"sluice/addon/fixture"
 	"sluice/broker"
-	"sluice/broker/assembly/fixture"
 )
 
 const anyLocalPort = "127.0.0.1:0"

@@ -15,8 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"go.uber.org/zap"
 
-	"sluice/broker"
-	"sluice/broker/manage"
+	"sluice/broker/assembly/broker"
 	"sluice/broker/node/datadir"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/local"
@@ -121,7 +120,7 @@ func (f serveFlags) configure(ctx context.Context, log *zap.Logger) (c broker.Co
 		log.Warn("container settings", zap.String("problem", "with --ephemeral, the configured users get no SCRAM credentials"))
 	}
 	if !c.Ephemeral && (f.config != "" || image.InitialControllers != "" || len(image.SCRAM) > 0) {
-		_, err = manage.Format(quiet, manage.Formatting{
+		_, err = broker.Format(quiet, broker.Formatting{
 			ClusterID: c.ClusterID, IgnoreFormatted: true, SCRAM: image.SCRAM,
 			Standalone: image.Standalone, InitialControllers: image.InitialControllers, NoInitialControllers: image.Formatted,
 		})

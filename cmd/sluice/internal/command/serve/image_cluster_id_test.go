@@ -4,8 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"sluice/broker"
-	"sluice/broker/manage"
+	"sluice/broker/assembly/broker"
 )
 
 func TestContainerClusterID_IsSharedOnlyWhereOthersMayJoin(t *testing.T) {
@@ -40,7 +39,7 @@ func TestContainerClusterID_IsSharedOnlyWhereOthersMayJoin(t *testing.T) {
 		t.Errorf("with initial controllers: %s", id)
 	}
 	first := idOf(c, false)
-	if _, err := manage.Format(c, manage.Formatting{ClusterID: first}); err != nil {
+	if _, err := broker.Format(c, broker.Formatting{ClusterID: first}); err != nil {
 		t.Fatal(err)
 	}
 	if again := idOf(c, false); again != first {

@@ -16,8 +16,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/broker"
-	"sluice/broker/manage"
+	"sluice/broker/assembly/broker"
 	"sluice/cmd/sluice/internal/standin/redpanda"
 	"sluice/internal/textfile"
 	"sluice/protocol/uuid"
@@ -94,7 +93,7 @@ func formatOnce(c broker.Config, scram []string) error {
 	if err != nil {
 		return err
 	}
-	_, err = manage.Format(c, manage.Formatting{ClusterID: id.String(), SCRAM: scram})
+	_, err = broker.Format(c, broker.Formatting{ClusterID: id.String(), SCRAM: scram})
 	return err
 }
 

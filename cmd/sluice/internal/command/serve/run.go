@@ -17,7 +17,8 @@ import (
 	"github.com/spf13/pflag"
 	"go.uber.org/zap"
 
-	"sluice/broker/assembly/fixture"
+	"sluice/addon/fixture"
+	"sluice/broker/assembly/hooks"
 	"sluice/cmd/sluice/internal/cli/child"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
@@ -117,7 +118,7 @@ func (f runFlags) run(ctx context.Context, command *exec.Cmd) error {
 	}
 	c.LogLevel = &level
 	c.Hooks.FixtureKey = f.configureFixture(&c)
-	var clients fixture.Clients
+	var clients hooks.Clients
 	c.Hooks.Clients = &clients
 	b, err := f.start(ctx, c)
 	if err != nil {

@@ -1,0 +1,12 @@
+package main
+
+import (
+	"sluice/addon/all"
+	"sluice/addon/bucket/buckettest"
+	"sluice/broker/brokertest"
+)
+
+func init() {
+	brokertest.Addons = all.Addons()
+	buckettest.SkipFlushes()
+}

@@ -1,0 +1,12 @@
+package doctor
+
+import (
+	"sluice/addon/all"
+	"sluice/addon/bucket/buckettest"
+	"sluice/broker/brokertest"
+)
+
+func init() {
+	brokertest.Addons = all.Addons()
+	buckettest.SkipFlushes()
+}
