@@ -5,7 +5,7 @@ var transactionRows = []Row{
 	{Name: "transaction.max.timeout.ms", Type: Int, Default: "900000", Valid: AtLeast(1),
 		Doc: "Maximum transaction timeout in milliseconds that a producer may request."},
 	{Name: "transaction.abort.timed.out.transaction.cleanup.interval.ms", Type: Int, Default: "10000", Valid: AtLeast(1),
-		Doc: "A transaction is aborted at its timeout, but lasts at least this many milliseconds or 1,000, whichever is less."},
+		Doc: "Milliseconds that an open transaction lasts at least after its coordinator has loaded. Any transaction lasts at least this long or 1,000 ms, whichever is less."},
 	{Name: "transaction.remove.expired.transaction.cleanup.interval.ms", Type: Int, Default: "3600000", Valid: AtLeast(1),
 		Doc: "Milliseconds between checks for expired transactional ids."},
 	{Name: "transaction.partition.verification.enable", Type: Boolean, Default: "true", Update: ClusterWide,

@@ -78,8 +78,8 @@ type role struct {
 func (n *Node) openBroker(ctx, background context.Context, quorum inspect.Quorum) error {
 	n.waiting = delayed.NewWithClock(n.clock)
 	n.watchContact(background)
-	n.openPartitions()
 	n.refusals = refusal.NewLog(n.log, n.clock)
+	n.openPartitions()
 	n.openState()
 	n.openTelemetry()
 	n.inspected = n.inspect(quorum)
@@ -207,7 +207,7 @@ func (n *Node) openCoordinators() {
 		Groups: n.groups, Waiting: n.waiting, Image: node.Image, NowMs: n.clock.NowMs, Log: n.log,
 	}
 	n.openLossChecks(markers)
-	n.transactions = coordhost.NewTransactions(node, txnflow.CheckedWriter{MarkerWriter: markers, Checks: n.producerChecks}, n.producerIDs)
+	n.transactions = coordhost.NewTransactions(node, txnflow.CheckedWriter{MarkerWriter: markers, Checks: n.producerChecks}, n.producerIDs, n.refusals)
 	n.openShares(node)
 	n.closers = append(n.closers, n.closeCoordinators)
 }

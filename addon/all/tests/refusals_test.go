@@ -128,6 +128,23 @@ func topicIDOf(c *brokertest.Cluster, name string) [16]byte {
 	return topics[name].ID
 }
 
+func TestRefusedTransaction_ForItsTimeout(t *testing.T) {
+	t.Parallel()
+	brokertest.Run(t, 1, func(c *brokertest.Cluster) {
+		c.CreateTopic("t", 1)
+		for _, id := range []string{"first", "second"} {
+			producer := c.Client(kgo.TransactionalID(id), kgo.TransactionTimeout(5*time.Second))
+			c.Must(producer.BeginTransaction())
+			c.Must(producer.ProduceSync(c.Context(), &kgo.Record{Topic: "t"}).FirstErr())
+			c.Pass(6 * time.Second)
+		}
+		c.Logged(refusalLine, "kind", "") // the coordinator has a line of its own
+		findings := refusalFindings(c)
+		c.Contains(findings, "transaction-refused a transaction was aborted (timeout, 2 times")
+		c.Contains(findings, `it was open for 5s with a timeout of 5s, and its transactional ID is "second"; transaction.timeout.ms decides`)
+	})
+}
+
 func TestRefusedRequests(t *testing.T) {
 	t.Parallel()
 	brokertest.Run(t, 1, func(c *brokertest.Cluster) {

@@ -30,7 +30,7 @@ func checkRefusals(c Cluster, f *findings) {
 	// Logins come last, because anyone can fail one.
 	rank := func(r report.Refusal) int {
 		switch r.Kind {
-		case report.RefusedRecords, report.RefusedSchema:
+		case report.RefusedRecords, report.RefusedTransaction, report.RefusedSchema:
 			return 0
 		case report.RefusedLogin:
 			return 2
@@ -93,9 +93,12 @@ func describeRefusal(r report.Refusal) string {
 			fmt.Fprintf(&text, format, value)
 		}
 	}
-	if r.Kind == report.RefusedConnection {
+	switch r.Kind {
+	case report.RefusedConnection:
 		text.WriteString("a client")
-	} else {
+	case report.RefusedTransaction:
+		text.WriteString("a transaction")
+	default:
 		fmt.Fprintf(&text, "client %q", r.ClientID)
 	}
 	part(" of user %q", r.User)
@@ -104,6 +107,8 @@ func describeRefusal(r report.Refusal) string {
 	case report.RefusedRecords:
 		text.WriteString(" could not write")
 		part(" to topic %q", r.Topic)
+	case report.RefusedTransaction:
+		text.WriteString(" was aborted")
 	case report.RefusedTopic:
 		fmt.Fprintf(&text, " could not use topic %q", r.Topic)
 	case report.RefusedFetch:

@@ -103,6 +103,9 @@ func reportingBrokers(ctx context.Context, cl *kgo.Client) []kmsg.DescribeCluste
 
 func errRefused(broker int32, r report.Refusal) error {
 	text := fmt.Sprintf("broker %d has refused the client %q", broker, r.ClientID)
+	if r.Kind == report.RefusedTransaction {
+		text = fmt.Sprintf("broker %d has aborted a transaction", broker)
+	}
 	if r.Group != "" {
 		text += " of group " + r.Group
 	}

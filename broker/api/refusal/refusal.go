@@ -159,7 +159,8 @@ func (l *Log) add(k key, host string, c cause) (_ report.Refusal, due bool) {
 	r.Host, r.Reason = host, strings.Clone(printable(c.reason))
 	r.Count++
 	r.lastAt = now
-	if k.code == kerr.SaslAuthenticationFailed.Code { // the audit log has a line with the cause
+	// The audit log and the transaction coordinator have a line with the cause.
+	if k.code == kerr.SaslAuthenticationFailed.Code || k.kind == report.RefusedTransaction {
 		return report.Refusal{}, false
 	}
 	if now < r.logAt || !l.takeLineLocked(now) {

@@ -22,6 +22,7 @@ type completion struct {
 	answerAtMs int64
 	retryAtMs  int64 // of markers, or of the end when all are written; 0: markers are being written
 	backoffMs  int64
+	timedOut   bool // the coordinator has decided this abort, for the timeout
 }
 
 // shift moves the deadlines.
@@ -73,7 +74,11 @@ func (m *Machine) settled(nowMs int64, id string, decided *state, c *completion,
 			Settled: func(nowMs int64, err error) machine.Effects { return m.settled(nowMs, id, decided, c, err) },
 		}
 	}
-	return m.beginMarkers(nowMs, t, c)
+	effects := m.beginMarkers(nowMs, t, c)
+	if c.timedOut { // only now, because a coordinator that has been replaced aborts nothing
+		effects.Outside = append(effects.Outside, t.timeoutReport())
+	}
+	return effects
 }
 
 // beginMarkers writes the markers of a decided transaction.

@@ -79,14 +79,14 @@ func TestLoaded_LeavesARunningCompletion(t *testing.T) {
 	}
 }
 
-func TestOverdue(t *testing.T) {
+func TestAbortOverdue_WaitsForTheMarkers(t *testing.T) {
 	h, _ := committing(t)
 	deadlineMs := h.nowMs + 60_000
-	if h.m.Overdue(deadlineMs) || !h.m.Overdue(deadlineMs+1) {
+	if !h.m.AbortOverdue(deadlineMs) || h.m.AbortOverdue(deadlineMs+1) {
 		t.Error("a transaction without markers is not overdue exactly after its timeout")
 	}
 	h.report(nil)
-	if h.m.Overdue(deadlineMs + 1) {
+	if !h.m.AbortOverdue(deadlineMs + 1) {
 		t.Error("a complete transaction is overdue")
 	}
 }

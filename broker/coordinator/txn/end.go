@@ -47,7 +47,14 @@ func (m *Machine) EndTxn(nowMs int64, req EndRequest, token machine.Token) (mach
 
 // endV1 returns the prepared state for a client before version 2, or nil for a retry.
 func (t *transaction) endV1(nowMs int64, req EndRequest) (*state, error) {
+	// Flink commits with version 2, and repeats that commit with version 1 when it restores a checkpoint.
+	// It takes an error for a loss. Without the version, the commit could be that of a successor.
+	repeatsV2 := req.Commit && t.clientTransactionVersion >= record.TransactionsV2 && t.follows(req.Producer)
 	switch {
+	case repeatsV2 && t.status == CompleteCommit:
+		return nil, nil
+	case repeatsV2 && t.status == PrepareCommit:
+		return nil, kerr.ConcurrentTransactions
 	case t.producerID != req.Producer.ID:
 		return nil, kerr.InvalidProducerIDMapping
 	case t.epoch != req.Producer.Epoch:
@@ -80,16 +87,14 @@ func (t *transaction) endV1(nowMs int64, req EndRequest) (*state, error) {
 //	CompleteCommit  INVALID_TXN_STATE  prepared   nil              INVALID_TXN_STATE
 //	CompleteAbort   INVALID_TXN_STATE  prepared   PRODUCER_FENCED  nil
 func (t *transaction) endV2(nowMs int64, req EndRequest) (*state, error) {
-	// After the last usable epoch comes epoch 0 of a new producer id.
-	rotated := t.prevProducerID == req.Producer.ID && req.Producer.Epoch == lastUsableEpoch && t.epoch == 0
-	inEpochBefore := rotated || int32(t.epoch) == int32(req.Producer.Epoch)+1
+	inEpochBefore := t.follows(req.Producer)
 	// Once the next transaction is Ongoing, a delayed copy of the request would end that one.
 	isRetry := inEpochBefore && (t.status == CompleteCommit || t.status == CompleteAbort)
 	switch {
 	case t.status.prepared():
 		// Some partitions may have their marker, so the decision must stand.
 		return nil, kerr.ConcurrentTransactions
-	case t.producerID != req.Producer.ID && !rotated:
+	case t.producerID != req.Producer.ID && !inEpochBefore:
 		return nil, kerr.InvalidProducerIDMapping
 	case t.epoch != req.Producer.Epoch && !isRetry:
 		return nil, kerr.ProducerFenced
@@ -112,6 +117,13 @@ func (t *transaction) endV2(nowMs int64, req EndRequest) (*state, error) {
 		next.partitions = nil
 	}
 	return next, err
+}
+
+// follows reports whether the current epoch is the one after p's. After the last usable epoch comes
+// epoch 0 of a new producer id.
+func (s *state) follows(p machine.Producer) bool {
+	rotated := s.prevProducerID == p.ID && p.Epoch == lastUsableEpoch && s.epoch == 0
+	return rotated || s.producerID == p.ID && int32(s.epoch) == int32(p.Epoch)+1
 }
 
 func (t *transaction) decided(nowMs int64, commit bool) *state {
@@ -157,32 +169,4 @@ func (m *Machine) fence(nowMs int64, t *transaction, newProducerID record.Produc
 	next.clientTransactionVersion = 0
 	next.nextProducerID = record.NoProducerID
 	return next, nil
-}
-
-// retryAbortMs is the delay before retrying an abort that lacked a producer id or failed to append.
-const retryAbortMs = 1_000
-
-// timeOut aborts a transaction that exceeded its timeout.
-func (m *Machine) timeOut(nowMs int64, t *transaction) machine.Effects {
-	t.timedOut = true
-	// No client retries this abort if it fails. Replaying its record cancels the timer.
-	m.timers.Schedule(&t.timer, nowMs+retryAbortMs)
-	next, err := m.fence(nowMs, t, record.NoProducerID)
-	if err != nil {
-		return machine.Effects{Outside: []any{ProducerIDNeeded{t.id}}}
-	}
-	return m.decide(t.id, next, &completion{})
-}
-
-// AbortTimedOut resumes the abort that emitted ProducerIDNeeded.
-func (m *Machine) AbortTimedOut(nowMs int64, transactionalID string, newProducerID record.ProducerID) (machine.Effects, error) {
-	t := m.transactions[transactionalID]
-	if t == nil || !t.timedOut {
-		return machine.Effects{}, nil // decided meanwhile; an open transaction is a later one
-	}
-	next, err := m.fence(nowMs, t, newProducerID)
-	if err != nil {
-		return machine.Effects{}, err
-	}
-	return m.decide(t.id, next, &completion{}), nil
 }

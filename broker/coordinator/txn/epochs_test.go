@@ -184,3 +184,55 @@ func TestV2_EndInEachStatus(t *testing.T) {
 		})
 	}
 }
+
+// Flink commits with version 2, and repeats the commits of a restored checkpoint with version 1.
+func TestV1_RepeatsACommitOfVersion2(t *testing.T) {
+	for _, epoch := range []record.ProducerEpoch{5, lastUsableEpoch} {
+		h := newHarness(t, 2)
+		h.mustInit(id)
+		p := h.skipTo(id, epoch)
+		h.wantErr(h.add(id, p, 2, parts("a", 0)), nil)
+		h.manual = true
+		_, err := h.end(id, p, withCommit, clientV2)
+		h.wantErr(err, nil)
+		_, err = h.end(id, p, withCommit, clientV1)
+		h.wantErr(err, kerr.ConcurrentTransactions)
+		h.manual = false
+		h.report(nil)
+		h.mustEnd(id, p, withCommit, clientV1)
+		h.reload()
+		h.mustEnd(id, p, withCommit, clientV1)
+	}
+}
+
+// Success would tell each of these producers that records are committed which are not.
+func TestV1_IsNotToldOfAnotherCommit(t *testing.T) {
+	begin := func(h *harness, p machine.Producer) machine.Producer {
+		h.wantErr(h.add(id, p, 2, parts("a", 0)), nil)
+		return p
+	}
+	for name, then := range map[string]func(*harness, machine.Producer){
+		"a timeout": func(h *harness, p machine.Producer) { begin(h, p); h.sleep(60_001) },
+		"an abort":  func(h *harness, p machine.Producer) { h.mustEnd(id, begin(h, p), withAbort, clientV2) },
+		"a successor's commit of version 1": func(h *harness, _ machine.Producer) {
+			h.mustEnd(id, begin(h, h.mustInit(id)), withCommit, clientV1)
+		},
+		"a successor's commit of version 2": func(h *harness, _ machine.Producer) {
+			h.mustEnd(id, begin(h, h.mustInit(id)), withCommit, clientV2)
+		},
+		"the next transaction": func(h *harness, p machine.Producer) { begin(h, h.mustEnd(id, begin(h, p), withCommit, clientV2)) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := newHarness(t, 2)
+			p := h.mustInit(id)
+			then(h, p)
+			_, err := h.end(id, p, withCommit, clientV1)
+			h.wantErr(err, kerr.ProducerFenced)
+		})
+	}
+	h := newHarness(t, 2)
+	p := begin(h, h.mustInit(id))
+	h.mustEnd(id, p, withCommit, clientV2)
+	_, err := h.end(id, machine.Producer{ID: p.ID + 1, Epoch: p.Epoch}, withCommit, clientV1)
+	h.wantErr(err, kerr.InvalidProducerIDMapping)
+}

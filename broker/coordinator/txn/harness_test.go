@@ -24,10 +24,11 @@ type harness struct {
 	token   machine.Token
 	nextID  record.ProducerID
 
-	markers []Markers // that were asked for, and not reported back yet
-	wantIDs []string  // transactional ids that a producer id was asked for
-	expired int       // timers that ran
-	manual  bool      // markers are reported by the test; otherwise at once, as written
+	markers  []Markers  // that were asked for, and not reported back yet
+	wantIDs  []string   // transactional ids that a producer id was asked for
+	timedOut []TimedOut // that were reported
+	expired  int        // timers that ran
+	manual   bool       // markers are reported by the test; otherwise at once, as written
 
 	refuse      error // what the log has against records
 	holdCommits bool  // keeps records from being committed until commit is called
@@ -78,6 +79,8 @@ func (h *harness) apply(e machine.Effects) {
 			h.markers = append(h.markers, request)
 		case ProducerIDNeeded:
 			h.wantIDs = append(h.wantIDs, request.TransactionalID)
+		case TimedOut:
+			h.timedOut = append(h.timedOut, request)
 		default:
 			h.t.Fatalf("the machine asks for a %T", request)
 		}

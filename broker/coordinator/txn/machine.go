@@ -53,7 +53,7 @@ const idBytes = 512
 func (m *Machine) Bytes() int64 { return m.bytes }
 
 // Loaded resumes prepared transactions by rewriting their markers. Replay has set the timers of
-// ongoing ones.
+// ongoing ones, and Loaded postpones those that are nearly or already due.
 func (m *Machine) Loaded(nowMs int64) machine.Effects {
 	m.timers.Schedule(&m.expiry, nowMs+m.config().IDExpirationCheckMs)
 	m.attempt = uint64(nowMs) << 20 // distinguishes results meant for an earlier machine of this partition
@@ -61,6 +61,9 @@ func (m *Machine) Loaded(nowMs int64) machine.Effects {
 	for id, t := range m.transactions {
 		t.inherited = true
 		t.loadedEpoch = true
+		if t.status == Ongoing {
+			m.awaitProducer(nowMs, t)
+		}
 		if t.status.prepared() {
 			decided = append(decided, id)
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/broker/coordinator/machine"
@@ -74,21 +75,93 @@ func TestTimeOut_FrequentChecksLeaveNoGrace(t *testing.T) {
 	h.wantStatus(id, CompleteAbort)
 }
 
-// A transaction that is open at a restart still times out: at its time, or at once.
-func TestTimeOut_AfterRestart(t *testing.T) {
-	for _, after := range []int64{0, 30_000, 59_000, 100_000} {
+// A transaction that is open at a load still times out: at its time, or one interval after the load.
+func TestTimeOut_AfterALoad(t *testing.T) {
+	for _, test := range []struct {
+		loadedMs, lastsMs int64 // from the transaction's start
+		intervalMs        int32
+	}{
+		{loadedMs: 0, lastsMs: 60_000},
+		{loadedMs: 30_000, lastsMs: 60_000},
+		{loadedMs: 59_000, lastsMs: 69_000},
+		{loadedMs: 100_000, lastsMs: 110_000},
+		{loadedMs: 100_000, lastsMs: 100_500, intervalMs: 500},
+	} {
 		h := newHarness(t, 2)
-		p := h.mustInit(id)
-		h.wantErr(h.add(id, p, 2, parts("a", 0)), nil)
-		begun := h.nowMs
-		h.nowMs += after
+		h.cfg.TimeoutCheckMs = test.intervalMs
+		h.wantErr(h.add(id, h.mustInit(id), 2, parts("a", 0)), nil)
+		h.nowMs += test.loadedMs
 		h.reload()
-		h.sleep(max(begun+60_000-h.nowMs, 0))
-		if after <= 60_000 {
-			h.wantStatus(id, Ongoing)
-			h.sleep(1)
-		}
+		h.sleep(test.lastsMs - test.loadedMs)
+		h.wantStatus(id, Ongoing)
+		h.sleep(1)
 		h.wantStatus(id, CompleteAbort)
+	}
+}
+
+func TestTimeOut_SparesACommitThatHasWaitedForTheCoordinator(t *testing.T) {
+	for _, version := range []int16{0, 2} {
+		h := newHarness(t, version)
+		p := h.mustInit(id)
+		h.wantErr(h.add(id, p, version, parts("a", 0)), nil)
+		h.nowMs += 90_000
+		h.reload()
+		h.sleep(1000)
+		h.mustEnd(id, p, withCommit, version == 2)
+		h.sleep(60_000)
+		h.wantStatus(id, CompleteCommit)
+		if len(h.timedOut) > 0 {
+			t.Errorf("reported %+v", h.timedOut)
+		}
+	}
+}
+
+func TestAbortOverdue_DoesNotWaitForTheGraceOfALoad(t *testing.T) {
+	h := newHarness(t, 2)
+	h.wantErr(h.add("old", h.mustInit("old"), 2, parts("a", 0)), nil)
+	h.nowMs += 59_000
+	h.wantErr(h.add("new", h.mustInit("new"), 2, parts("a", 0)), nil)
+	h.nowMs += 2000
+	h.reload()
+	h.manual = true
+	for range 2 { // the second call must leave the timer of the markers alone
+		if h.m.AbortOverdue(h.nowMs) {
+			t.Error("done before the markers are written")
+		}
+		h.sleep(0)
+	}
+	h.report(nil)
+	h.wantStatus("old", CompleteAbort)
+	h.wantStatus("new", Ongoing)
+	if !h.m.AbortOverdue(h.nowMs) {
+		t.Error("not done after the abort")
+	}
+}
+
+// A coordinator that has been replaced cannot commit its abort, and must not report a loss.
+func TestTimeOut_IsReportedOnceItsAbortIsCommitted(t *testing.T) {
+	for _, epoch := range []record.ProducerEpoch{5, lastUsableEpoch} {
+		h := newHarness(t, 2)
+		h.mustInit(id)
+		h.wantErr(h.add(id, h.skipTo(id, epoch), 2, parts("b", 0), parts("a", 1)), nil)
+		h.holdCommits = true
+		h.sleep(60_001)
+		if epoch == lastUsableEpoch {
+			e, err := h.m.AbortTimedOut(h.nowMs, id, 7777)
+			h.wantErr(err, nil)
+			h.apply(e)
+		}
+		if len(h.timedOut) > 0 {
+			t.Errorf("reported %+v before the commit", h.timedOut)
+		}
+		h.commit(nil)
+		h.wantErr(h.add(id, h.mustInit(id), 2, parts("a", 0)), nil)
+		_, err := h.init(id, nil) // an abort for another reason
+		h.wantErr(err, kerr.ConcurrentTransactions)
+		want := []TimedOut{{TransactionalID: id, AgeMs: 60_001, TimeoutMs: 60_000, Partitions: Partitions{parts("a", 1), parts("b", 0)}}}
+		if diff := cmp.Diff(want, h.timedOut); diff != "" {
+			t.Error(diff)
+		}
 	}
 }
 

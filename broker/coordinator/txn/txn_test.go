@@ -88,7 +88,7 @@ func TestV2_EndBumpsTheEpoch(t *testing.T) {
 		} else {
 			h.wantErr(err, kerr.ProducerFenced) // it looks like a commit after a timeout
 		}
-		_, err = h.end(id, p, commit, clientV1) // by a version that knows nothing of epochs that an end takes: Flink does that
+		_, err = h.end(id, p, withAbort, clientV1) // by a version that knows nothing of epochs that an end takes
 		h.wantErr(err, kerr.ProducerFenced)
 		h.wantErr(h.add(id, p, 2, parts("a", 0)), kerr.ProducerFenced)
 		p = next

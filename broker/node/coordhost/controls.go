@@ -32,10 +32,10 @@ func (g *Groups) ExpireOffsets(ctx context.Context) error {
 	return g.expireIdle(ctx)
 }
 
-// CheckTimeouts returns an error while a transaction that has timed out is not completely aborted.
+// CheckTimeouts aborts the transactions that have timed out, and returns an error until that is complete.
 func (t *Transactions) CheckTimeouts(ctx context.Context) error {
 	return run(ctx, t.Runtime, t.Partitions(), func(m *txn.Machine, nowMs int64) (machine.Effects, error) {
-		if m.Overdue(nowMs) {
+		if !m.AbortOverdue(nowMs) {
 			return machine.Effects{}, errors.New("a transaction that timed out is still being aborted")
 		}
 		return machine.Effects{}, nil

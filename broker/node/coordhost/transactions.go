@@ -1,8 +1,12 @@
 package coordhost
 
 import (
+	"fmt"
+	"time"
+
 	"go.uber.org/zap"
 
+	"sluice/broker/api/refusal"
 	"sluice/broker/coordinator"
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/coordinator/txn"
@@ -12,6 +16,7 @@ import (
 	"sluice/internal/memory"
 	"sluice/protocol/compress"
 	"sluice/protocol/ext/losswire"
+	"sluice/protocol/ext/report"
 	"sluice/protocol/record"
 	"sluice/replication/metadata"
 )
@@ -22,12 +27,13 @@ type Transactions struct {
 	leadership  *leadership
 	markers     txnflow.CheckedWriter
 	producerIDs *txnflow.ProducerIDs
+	refusals    *refusal.Log
 	log         *zap.Logger
 }
 
 // NewTransactions returns a transaction coordinator with no partitions loaded.
-func NewTransactions(n Node, markers txnflow.CheckedWriter, producerIDs *txnflow.ProducerIDs) *Transactions {
-	t := &Transactions{markers: markers, producerIDs: producerIDs, log: n.Log}
+func NewTransactions(n Node, markers txnflow.CheckedWriter, producerIDs *txnflow.ProducerIDs, refusals *refusal.Log) *Transactions {
+	t := &Transactions{markers: markers, producerIDs: producerIDs, refusals: refusals, log: n.Log}
 	admit := n.admission(memory.Transactions, "transactional IDs")
 	machineConfig := func() *txn.Config {
 		b := n.Settings.Broker()
@@ -67,6 +73,8 @@ func (t *Transactions) execute(partition int32, epoch record.LeaderEpoch, reques
 		t.writeMarkers(partition, epoch, request)
 	case txn.ProducerIDNeeded:
 		t.fetchProducerID(partition, request.TransactionalID)
+	case txn.TimedOut:
+		t.reportTimeout(request)
 	default:
 		assert.That(false, "unexpected transaction coordinator request %T", request)
 	}
@@ -92,6 +100,24 @@ func (t *Transactions) fetchProducerID(partition int32, transactionalID string) 
 			return m.AbortTimedOut(nowMs, transactionalID, id)
 		}, t.logFailure("failed to abort timed-out transaction; retrying", transactionalID, partition))
 	})
+}
+
+// reportTimeout logs each abort, because that line may be the only evidence of lost records. The refusal
+// has no client, so that an application with an ID for each transaction cannot displace all others.
+func (t *Transactions) reportTimeout(aborted txn.TimedOut) {
+	topics := make([]string, len(aborted.Partitions))
+	for i, p := range aborted.Partitions {
+		topics[i] = p.Topic
+	}
+	age, timeout := time.Duration(aborted.AgeMs)*time.Millisecond, time.Duration(aborted.TimeoutMs)*time.Millisecond
+	t.log.Warn("aborted a transaction that has timed out", zap.String("transactional_id", aborted.TransactionalID),
+		zap.Duration("age", age), zap.Duration("timeout", timeout), zap.Strings("topics", topics))
+	t.refusals.Note(refusal.Event{Kind: report.RefusedTransaction, Err: refusal.Explained{
+		Name: "timeout", Setting: "transaction.timeout.ms",
+		Reason: fmt.Sprintf("it was open for %s with a timeout of %s, and its transactional ID is %q", age.Truncate(time.Second), timeout, aborted.TransactionalID),
+		Change: "check that the application has written those records again; if its producer was only slow or restarting, raise that setting there; " +
+			`the broker's log has each case, as "aborted a transaction"`,
+	}})
 }
 
 // logFailure returns a callback that logs a failed operation. The state machine retries it, or the

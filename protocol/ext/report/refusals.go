@@ -6,6 +6,7 @@ type RefusalKind string
 // The kinds. Each is also the first word of its finding's code.
 const (
 	RefusedRecords          RefusalKind = "records"          // Produce, or a producer's request for an ID or about its transaction
+	RefusedTransaction      RefusalKind = "transaction"      // aborted for its timeout; it has no client, because no request is involved
 	RefusedOffsets          RefusalKind = "offsets"          // OffsetCommit or TxnOffsetCommit
 	RefusedAcknowledgements RefusalKind = "acknowledgements" // of a share consumer
 	RefusedTopic            RefusalKind = "topic"            // Metadata, for a topic that the client names
