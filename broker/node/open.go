@@ -154,7 +154,7 @@ func (n *Node) openQuorum(ctx, background context.Context, metadataDir string) e
 		n.diverged.Store(errors.Is(err, controller.ErrDiverged))
 		return err
 	})
-	n.startServices(n.nodeServices())
+	n.startServices(n.nodeServices(datadir.Presence{FS: n.fs, Dirs: n.dirs, MetadataDir: metadataDir, MetadataID: directory}))
 	if pulses != nil {
 		n.running.Go(func() { pulses.Run(background, n.controller) })
 	}

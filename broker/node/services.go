@@ -9,6 +9,7 @@ import (
 
 	"sluice/broker/api/autocreate"
 	"sluice/broker/metrics"
+	"sluice/broker/node/datadir"
 	"sluice/broker/node/lifecycle"
 	"sluice/broker/service"
 	"sluice/broker/share"
@@ -25,10 +26,11 @@ type serviceRow struct {
 }
 
 // nodeServices start once the node has its metadata log, before any listener serves.
-func (n *Node) nodeServices() []serviceRow {
+func (n *Node) nodeServices(presence datadir.Presence) []serviceRow {
 	system, tokens := clock.System(), n.static.DelegationTokens()
 	rows := []serviceRow{
 		{true, service.Service{Name: "disk-reserve", Clock: system, Step: n.disk.Step}},
+		{!n.options.Ephemeral, service.Service{Name: "directories", Clock: system, Delay: presenceInterval, Step: n.presenceStep(presence)}},
 		{n.tls.InUse(), service.Service{Name: "certificates", Clock: system, Step: n.tls.Step}},
 		{n.static.IsBroker, service.Service{Name: "quota-hosts", Clock: system, Step: n.quotas.Step}},
 		{n.static.IsController && tokens.Secret != "", service.Service{Name: "token-expiry", Delay: n.tokenCheckInterval(), Step: n.removeExpiredTokens}},
@@ -89,6 +91,19 @@ func (n *Node) startAddonServices() {
 
 func (n *Node) scrub(ctx context.Context) (service.Due, error) {
 	return service.After(n.scrubber.Step(ctx)).OrOn(n.scrubber.Suspected()), nil
+}
+
+// presenceInterval bounds the time for which a node acknowledges writes to a directory that was emptied.
+const presenceInterval = 5 * time.Second
+
+// presenceStep leaves an offline log directory to the replicas, which notice it within a second.
+func (n *Node) presenceStep(presence datadir.Presence) func(context.Context) (service.Due, error) {
+	return func(context.Context) (service.Due, error) {
+		if err := presence.Check(); err != nil {
+			n.fail(err)
+		}
+		return service.After(presenceInterval), nil
+	}
 }
 
 const catchUpTimeout = 30 * time.Second

@@ -1,6 +1,6 @@
 // Package datadir formats and opens a node's log directories and its metadata directory. It never
-// overwrites a formatted directory. Except for Disk, it runs before the node starts any goroutine;
-// a file lock excludes other processes.
+// overwrites a formatted directory. Except for Disk and Presence, it runs before the node starts
+// any goroutine; a file lock excludes other processes.
 package datadir
 
 import (
