@@ -50,8 +50,8 @@ func (j *janitor) shrinkLog(r *Replica, log *partlog.Log, shrink shrinkFunc) (mo
 	switch {
 	case err != nil && err != stopped: // what stopped the log has been reported
 		j.set.report(r, "delete old segments", err)
-	case stopped == nil && log.Stopped() != nil:
-		j.set.report(r, "roll before deleting the active segment", log.Stopped())
+	case stopped == nil && log.Stopped() != nil: // by the roll or by a concurrent write; the error says which
+		j.set.report(r, "write to the log during a retention check", log.Stopped())
 	}
 	if deleted > 0 {
 		r.logger().Info("deleted old segments",

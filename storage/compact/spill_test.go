@@ -16,6 +16,7 @@ import (
 
 	"sluice/protocol/record"
 	"sluice/storage/partlog"
+	"sluice/storage/segment"
 	"sluice/storage/vfs"
 	"sluice/storage/vfs/errorfs"
 )
@@ -362,7 +363,7 @@ func TestClean_AbortInADeletedSegment_HidesNoCommit(t *testing.T) {
 	w.put("b", "1", "c", "1", "d", "1", "e", "1", "f", "1")
 	w.roll()
 	segments, _ := w.log.Closed()
-	want(t, "deleting", segments[0].MarkDeleted(), nil)
+	want(t, "deleting", segments[0].MarkDeleted(segment.FailIfMissing), nil)
 	w.clean()
 	want(t, "records", describeRecords(records(t, w.batches(2))), "2:a=committed 4:b=1 5:c=1 6:d=1 7:e=1 8:f=1")
 }

@@ -26,18 +26,18 @@ type pendingRemoval struct {
 // discardLocked renames a segment's files and its producer snapshot for later removal. It does not
 // change the segment list.
 func (l *Log) discardLocked(s *segment.Segment) error {
-	if err := l.discardSegmentLocked(s); err != nil || !s.Created() {
+	if err := l.discardSegmentLocked(s, segment.FailIfMissing); err != nil || !s.Created() {
 		return err
 	}
 	return l.discardSnapshotLocked(s.BaseOffset())
 }
 
-func (l *Log) discardSegmentLocked(s *segment.Segment) error {
+func (l *Log) discardSegmentLocked(s *segment.Segment, missing segment.Missing) error {
 	if s.Created() {
 		if err := l.releaseLocked(s.BaseOffset()); err != nil {
 			return err
 		}
-		if err := s.MarkDeleted(); err != nil {
+		if err := s.MarkDeleted(missing); err != nil {
 			return err
 		}
 		l.renamed = true

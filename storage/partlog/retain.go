@@ -3,6 +3,7 @@ package partlog
 import (
 	"cmp"
 	"errors"
+	"io/fs"
 	"math"
 	"slices"
 
@@ -165,22 +166,41 @@ func (l *Log) beyondTimeLocked(c *Config) deletable {
 		return none
 	}
 	neededFrom := max(l.neededFrom.Load(), l.logStart.Load())
+	lastWrite := lastWrites(l.list())
 	return func(s *segment.Segment, next int64) (bool, error) {
 		if s.Size() == 0 {
 			return true, nil // emptied by compaction
 		}
-		newest, err := s.LargestTimestamp()
-		// The record has a copy, and one date in the future would keep all later segments on the disk.
-		if err == nil && c.Tiered && newest > l.nowMs {
-			newest, err = s.Modified()
+		largest, err := s.MaxTimestamp()
+		newest := largest.TimestampMs
+		// A tiered record has a copy, and one date in the future would keep all later segments on the disk.
+		if err == nil && (newest < 0 || c.Tiered && newest > l.nowMs) {
+			newest, err = lastWrite(s)
 		}
 		nowMs := l.nowMs + l.AgedMs(next-1)
 		last := keep.Record{AgeMs: nowMs - newest, SinceWriteMs: math.MaxInt64, Needed: next > neededFrom}
 		if err == nil && c.RetainsFromWrite && c.Removes(last) { // only now, because it costs a system call
-			newest, err = s.Modified()
+			newest, err = lastWrite(s)
 			last.SinceWriteMs = nowMs - newest
 		}
 		return c.Removes(last), err
+	}
+}
+
+// lastWrites returns Segment.Modified for segments in ascending order. If a file is gone, it takes the time
+// of the next one that exists, which is no earlier. The absence must not make the segment due: other
+// replicas may have its records, and would delete them too.
+func lastWrites(segments []*segment.Segment) func(*segment.Segment) (int64, error) {
+	return func(s *segment.Segment) (int64, error) {
+		for segments[0].BaseOffset() < s.BaseOffset() {
+			segments = segments[1:]
+		}
+		atMs, err := segments[0].Modified()
+		for errors.Is(err, fs.ErrNotExist) && len(segments) > 1 {
+			segments = segments[1:]
+			atMs, err = segments[0].Modified()
+		}
+		return atMs, err
 	}
 }
 
@@ -258,7 +278,7 @@ func (l *Log) discardOldestLocked(s *segment.Segment) error {
 			return err
 		}
 	}
-	if err := l.discardSegmentLocked(s); err != nil {
+	if err := l.discardSegmentLocked(s, segment.SkipIfMissing); err != nil {
 		if !errors.Is(err, segment.ErrPostponed) {
 			l.outdated = true
 		}
@@ -272,7 +292,7 @@ func (l *Log) discardOldestLocked(s *segment.Segment) error {
 		}
 	}
 	// Open removes a snapshot that is left below the log start offset.
-	if err := l.discardSnapshotLocked(s.BaseOffset()); err != nil && !vfs.Passing(err) {
+	if err := l.discardSnapshotLocked(s.BaseOffset()); err != nil && !vfs.Passing(err) && !errors.Is(err, fs.ErrNotExist) {
 		l.outdated = true
 		return err
 	}

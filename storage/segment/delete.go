@@ -28,23 +28,34 @@ func (s *Segment) each(f func(h *handle) error) error {
 	return nil
 }
 
+// Missing says what a deletion does about a file that is gone already.
+type Missing bool
+
+// Retention skips such a file: a cleaner of temporary files removes the oldest ones first.
+const (
+	FailIfMissing Missing = false
+	SkipIfMissing Missing = true
+)
+
 // MarkDeleted renames the files so that a restart ignores them. They stay readable until Remove.
 // After an error other than ErrPostponed, the names of the files are unknown.
-func (s *Segment) MarkDeleted() error { return s.deleteTo(s.path(logFile) + DeletedSuffix) }
+func (s *Segment) MarkDeleted(missing Missing) error {
+	return s.deleteTo(s.path(logFile)+DeletedSuffix, missing)
+}
 
 // MoveOut is MarkDeleted, but moves the log file to dir, where Remove does not reach it.
 func (s *Segment) MoveOut(dir string) error {
-	return s.deleteTo(path.Join(dir, path.Base(s.path(logFile))))
+	return s.deleteTo(path.Join(dir, path.Base(s.path(logFile))), FailIfMissing)
 }
 
-func (s *Segment) deleteTo(logName string) error {
+func (s *Segment) deleteTo(logName string, missing Missing) error {
 	alone := []*Segment{s}
 	closed := lockHandles(alone)
 	defer unlockHandles(alone)
 	if !closed && !s.deleted.Load() && !vfs.RenamesOpenFiles(s.fs) {
 		return fmt.Errorf("%w: %w", ErrPostponed, ErrInUse)
 	}
-	return s.markDeletedLocked(logName, DeletedSuffix)
+	return s.markDeletedLocked(logName, DeletedSuffix, missing)
 }
 
 // rename is a change of a file's name that has been made.
@@ -52,7 +63,7 @@ type rename struct{ from, to string }
 
 // markDeletedLocked renames the log file to logName and adds suffix to the other files. The caller
 // has called lockHandles.
-func (s *Segment) markDeletedLocked(logName, suffix string) error {
+func (s *Segment) markDeletedLocked(logName, suffix string, missing Missing) error {
 	if s.deleted.Load() {
 		return nil
 	}
@@ -62,11 +73,14 @@ func (s *Segment) markDeletedLocked(logName, suffix string) error {
 		if h.kind == logFile {
 			r.to = logName
 		}
-		if err := s.fs.Rename(r.from, r.to); err != nil {
-			return err
+		err := s.fs.Rename(r.from, r.to)
+		if err == nil {
+			done = append(done, r)
 		}
-		done = append(done, r)
-		return nil
+		if missing == SkipIfMissing && errors.Is(err, os.ErrNotExist) {
+			return nil
+		}
+		return err
 	})
 	if vfs.Passing(err) {
 		return s.undo(done, err)

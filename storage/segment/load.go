@@ -111,6 +111,7 @@ func (s *Segment) checkTimes() (string, error) {
 		return "time index corrupt", nil
 	}
 	s.lastTime = last
+	s.setMax(last.timestampMs, s.baseOffset+last.relative) // retention needs it even if the file is removed later
 	return "", nil
 }
 

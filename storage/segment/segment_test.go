@@ -316,7 +316,7 @@ func TestRemove_WhileRead(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(s.MarkDeleted(), s.MarkDeleted()); err != nil {
+	if err := errors.Join(s.MarkDeleted(FailIfMissing), s.MarkDeleted(FailIfMissing)); err != nil {
 		t.Fatal(err)
 	}
 	names, err := mem.ReadDir("/t-0")

@@ -59,7 +59,7 @@ func Swap(cleaned *Segment, old []*Segment) error {
 	// Files replaced by an earlier compaction may still exist and have readers.
 	suffix := fmt.Sprintf(".%d%s", cleaned.handles.swaps.Add(1), DeletedSuffix)
 	for _, s := range old {
-		if err := s.markDeletedLocked(s.path(logFile)+suffix, suffix); err != nil {
+		if err := s.markDeletedLocked(s.path(logFile)+suffix, suffix, FailIfMissing); err != nil {
 			return err
 		}
 	}
