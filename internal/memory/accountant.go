@@ -47,23 +47,37 @@ func (a *Accountant) Pool(s Share) *Pool {
 // TransientBytes returns what requests, jobs and caches hold, which the node gets back by itself.
 func TransientBytes(a *Accountant) int64 { return a.held[working].Load() + a.held[cached].Load() }
 
-// limit returns the bytes that a share may hold, of which it holds ownBytes now. It gives way to the other
-// shares of its rank, and to those that keep their memory longer. So a cache never limits a request.
+// limit returns the bytes that a share may hold, of which it holds ownBytes now.
 func (a *Accountant) limit(s Share, ownBytes int64) int64 {
-	own := shares[s].rank
-	var givesWayTo [rankCount]int64 // bytes by rank; 0 for the ranks after its own
-	for r := range own + 1 {
-		givesWayTo[r] = a.held[r].Load()
-	}
-	givesWayTo[own] -= ownBytes
-	bytes := s.beside(a.nodeBytes, a.hardBytes, givesWayTo[stored], givesWayTo[lasting]+givesWayTo[working]+givesWayTo[cached])
+	storedBytes, otherBytes := a.heldBeside(s, ownBytes)
+	bytes := s.beside(a.nodeBytes, a.hardBytes, storedBytes, otherBytes)
 	if s == Connections {
-		// One application that takes a new ID at each start would otherwise evict the other clients. They
-		// keep the eighth that room leaves spare.
-		withoutIDs := givesWayTo[stored] - a.pools[Groups].Used() - a.pools[Transactions].Used()
-		bytes = max(bytes, min(s.beside(a.nodeBytes, a.hardBytes, withoutIDs, 0), a.hardBytes/8))
+		return max(bytes, a.leastForConnections(storedBytes))
 	}
 	return bytes
+}
+
+// heldBeside returns the stored state and the other bytes to which a share gives way: those of the other
+// shares of its rank, and of the ranks that keep their memory longer. So a cache never limits a request.
+func (a *Accountant) heldBeside(s Share, ownBytes int64) (storedBytes, otherBytes int64) {
+	own := shares[s].rank
+	storedBytes = a.held[stored].Load()
+	if own == stored {
+		return storedBytes - ownBytes, 0
+	}
+	for r := lasting; r <= own; r++ {
+		otherBytes += a.held[r].Load()
+	}
+	return storedBytes, otherBytes - ownBytes
+}
+
+// leastForConnections returns what connections keep however many groups and transactional IDs are stored,
+// up to the eighth that room leaves spare. One application that takes a new ID at each start would
+// otherwise evict the other clients.
+func (a *Accountant) leastForConnections(storedBytes int64) int64 {
+	idBytes := a.pools[Groups].Used() + a.pools[Transactions].Used()
+	withoutIDs := Connections.beside(a.nodeBytes, a.hardBytes, storedBytes-idBytes, 0)
+	return min(withoutIDs, a.hardBytes/8)
 }
 
 // count records that a share has grown by bytes, which may be negative. Growth lowers the caches' limits.
