@@ -96,8 +96,8 @@ type drain struct {
 	*mover
 	cannotCordon bool     // set when the cluster refuses a cordon as unsupported
 	shrinking    bool     // the latest reading assumes reassignments that may not have completed
-	shrunk       []string // those of growing that the user has been told about
-	growing      []string // the topics that lose replicas if too few brokers remain
+	shrunk       []string // those of shrinkable that the user has been told about
+	shrinkable   []string // the topics that lose replicas if too few brokers remain
 }
 
 // drained is what `sluice cluster drain` prints.
@@ -107,7 +107,7 @@ type drained struct {
 }
 
 func (d *drain) drain(ctx context.Context, w io.Writer) error {
-	if err := cmp.Or(d.readGrowing(ctx), d.checkRemaining()); err != nil {
+	if err := cmp.Or(d.readShrinkable(ctx), d.checkRemaining()); err != nil {
 		return err
 	}
 	if d.dryRun {
@@ -212,7 +212,7 @@ func (d *drain) checkRemaining() error {
 		return errors.New("no broker would remain for new replicas: add one first")
 	}
 	for _, p := range d.cluster.Partitions {
-		if d.isTooWide(p, remaining) && !slices.Contains(d.growing, p.ID.Topic) {
+		if d.isTooWide(p, remaining) && !slices.Contains(d.shrinkable, p.ID.Topic) {
 			return fmt.Errorf("%s has %s, but only %s would remain: add a broker, or lower the replication factor with `sluice cluster reassign start --replicas`",
 				p.ID.Topic, units.Count(len(p.Replicas)-len(p.Removing), "replica"), units.Count(remaining, "broker"))
 		}

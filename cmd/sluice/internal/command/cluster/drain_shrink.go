@@ -15,10 +15,10 @@ import (
 	"sluice/internal/units"
 )
 
-func (d *drain) readGrowing(ctx context.Context) (err error) {
+func (d *drain) readShrinkable(ctx context.Context) (err error) {
 	ctx, cancel := d.c.Bound(ctx)
 	defer cancel()
-	d.growing, err = reassign.GrowingTopics(ctx, d.c.Client, d.cluster)
+	d.shrinkable, err = reassign.GrowingTopics(ctx, d.c.Client, d.cluster)
 	if err == nil || isDenied(err) { // then no topic shrinks
 		return nil
 	}
@@ -30,7 +30,7 @@ func (d *drain) shrinkage() (wanted kadm.AlterPartitionAssignmentsReq) {
 	remaining := d.remaining()
 	for _, p := range d.cluster.Partitions {
 		// Without a leader, the ISR does not tell which replicas have all records.
-		if slices.Contains(d.growing, p.ID.Topic) && p.HasLeader && len(remaining) > 0 && d.isTooWide(p, len(remaining)) {
+		if slices.Contains(d.shrinkable, p.ID.Topic) && p.HasLeader && len(remaining) > 0 && d.isTooWide(p, len(remaining)) {
 			wanted.Assign(p.ID.Topic, p.ID.Partition, reassign.Shrunk(p, remaining))
 		}
 	}
@@ -47,7 +47,7 @@ func (d *drain) assume(wanted kadm.AlterPartitionAssignmentsReq) {
 			p.ISR = slices.DeleteFunc(p.ISR, func(id int32) bool { return !slices.Contains(replicas, id) })
 		}
 	}
-	for _, topic := range d.growing {
+	for _, topic := range d.shrinkable {
 		if wanted[topic] != nil && !slices.Contains(d.shrunk, topic) {
 			d.shrunk = append(d.shrunk, topic)
 			warn(d.stderr, fmt.Sprintf("%s shrinks to %s, like the cluster", topic, units.Count(len(d.remaining()), "replica")))
