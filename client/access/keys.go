@@ -62,8 +62,10 @@ func CreateKey(ctx context.Context, cl kmsg.Requestor, user string) (Key, error)
 		return Key{}, err
 	}
 	k := newKey(response.TokenID, response.PrincipalName, response.HMAC, response.IssueTimestamp, response.ExpiryTimestamp)
-	if !k.Expires.IsZero() { // nobody learns its secret, and it removes itself
-		return Key{}, errors.New("the cluster's keys would expire: its controller must run Sluice 0.10 or later")
+	// Apache Kafka ignores the tag, and its clients would be locked out when the token expires. Nobody learns
+	// that token's secret, and it removes itself.
+	if !k.Expires.IsZero() {
+		return Key{}, errors.New("the cluster's keys would expire: its controller must run Sluice, not Apache Kafka")
 	}
 	return k, nil
 }

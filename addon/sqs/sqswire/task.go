@@ -4,7 +4,6 @@ import (
 	"crypto/rand"
 	"encoding/base64"
 	"encoding/json"
-	"strings"
 )
 
 // Task names a move task to any broker.
@@ -26,11 +25,8 @@ func (t Task) Handle() string {
 	return base64.StdEncoding.EncodeToString(encoded)
 }
 
-// ParseTask is the inverse of Handle. It also reads the handles of release 0.3, ID:QUEUE.
+// ParseTask is the inverse of Handle.
 func ParseTask(handle string) (t Task, ok bool) {
-	if id, queue, old := strings.Cut(handle, ":"); old {
-		return Task{id, "arn:aws:sqs:::" + queue}, true
-	}
 	encoded, err := base64.StdEncoding.DecodeString(handle)
 	if err != nil || json.Unmarshal(encoded, &t) != nil {
 		return Task{}, false

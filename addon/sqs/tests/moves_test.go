@@ -297,7 +297,7 @@ func TestMoveTasks_OfReleaseB3d8959f(t *testing.T) {
 		w.Pass(time.Second)
 
 		c.Equal(c.lastTask("dead"), "FAILED 3 of 5")
-		c.refused("ResourceNotFoundException", "CancelMessageMoveTask", "", object{"TaskHandle": "B:dead"})
+		c.refused("InvalidParameterValue", "CancelMessageMoveTask", "", object{"TaskHandle": "B:dead"})
 		c.Equal(c.counts("dead"), "2 0 0")
 		c.do("StartMessageMoveTask", "", slowMove)
 		w.Pass(3 * time.Second)
