@@ -28,7 +28,7 @@ const overviewEnd = `
 "sluice COMMAND --help" has a command's flags. Those of serve also work without its name.
 Commands connect to localhost:9092 unless -b, $SLUICE_BOOTSTRAP or a context selects another Kafka
 or Sluice cluster. "sluice schema" takes --schema-registry instead of -b.
-Exit codes: 0 success, 1 failure, 2 usage error, 3 no broker reached (1 for wait), 4 not found.
+Exit codes: 0 success, 1 failure, 2 usage error, 3 unreachable or timeout (1 for wait), 4 not found.
 `
 
 // overview prints the usage of the root command, which should fit on one screen.
