@@ -126,6 +126,9 @@ func (o inputOptions) open(r io.Reader) (source, error) {
 	if o.isText() {
 		r = textfile.NewReader(r)
 	}
+	if o.isText() && !o.csv { // CSV may end its rows with CR
+		r = &lineEndCheck{from: r}
+	}
 	if o.isText() || o.layout == "" {
 		r = &lineHolder{from: r}
 	}
