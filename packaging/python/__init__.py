@@ -24,7 +24,7 @@ def binary() -> str:
     """Return the path of the installed sluice binary, or else its name for a search of the PATH."""
     names = ("sluice", "sluice.exe")
     # `pip install --target` moves the binary beside the package, but records its former place, which
-    # Python 3.12 and later then leave out of the files.
+    # Python then leaves out of the files.
     moved = [Path(__file__).parent.parent / folder / name for folder in ("bin", "Scripts") for name in names]
     recorded = [Path(str(file.locate())) for file in files("sluice-kafka") or [] if file.name in names]
     for path in moved + recorded:

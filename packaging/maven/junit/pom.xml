@@ -28,7 +28,7 @@
       <plugin>
         <artifactId>maven-compiler-plugin</artifactId>
         <configuration>
-          <release>17</release>
+          <release>25</release>
           <parameters>true</parameters>
           <proc>none</proc>
           <!-- Spring's classes name annotations of libraries that it does not depend on, hence -classfile. -->
