@@ -24,16 +24,22 @@ const maxGroupDepth = 100
 // separator joins the names of groups in a forwarded request.
 const separator = "\x00"
 
+// doubtMark begins a name in Groups.joined that the login only may have.
+const doubtMark = "\x01"
+
+// Doubtful returns the name for NewGroups of a group that a login may belong to. Only its DENY applies.
+func Doubtful(name string) string { return doubtMark + name }
+
 // Groups are the groups of users that a login belongs to. The nil Groups has none, and any other has
 // at least one.
 //
 // Keycloak lists a member of /contractors/agency only under that path, so a DENY for /contractors must reach
 // it. An ALLOW does not: a user who may create a subgroup would then hand out the parent's rights.
 type Groups struct {
-	member    map[string]bool   // true for a name in joined, and false for any other in ancestors
-	ancestors []string          // of the names that are paths
-	joined    string            // the sorted names
-	digest    [sha256.Size]byte // of joined
+	member  map[string]bool   // true for a name in joined, and false for any other in related
+	related []string          // the doubtful names, and the ancestors of those that are paths
+	joined  string            // the sorted names
+	digest  [sha256.Size]byte // of joined
 }
 
 // NewGroups returns the groups with the given names. It ignores empty and repeated ones.
@@ -56,24 +62,30 @@ func parseGroups(joined string) (*Groups, error) {
 	}
 	g := &Groups{member: make(map[string]bool, n), joined: joined, digest: sha256.Sum256([]byte(joined))}
 	for name := range strings.SplitSeq(joined, separator) {
-		g.member[name] = true
+		name, doubtful := strings.CutPrefix(name, doubtMark)
+		if doubtful {
+			g.relate(name)
+		} else {
+			g.member[name] = true
+		}
 		if !strings.HasPrefix(name, "/") {
 			continue
 		}
 		if strings.Count(name, "/") > maxGroupDepth {
 			return nil, fmt.Errorf("a group is nested more than %d deep", maxGroupDepth)
 		}
-		g.addAncestors(name)
+		for path, end := name+"/", len(name); end >= 0; end = strings.LastIndexByte(path[:end], '/') {
+			g.relate(path[:end])
+			g.relate(path[:end+1]) // as people write a directory
+		}
 	}
 	return g, nil
 }
 
-func (g *Groups) addAncestors(path string) {
-	for end := strings.LastIndexByte(path, '/'); end > 0; end = strings.LastIndexByte(path[:end], '/') {
-		if _, known := g.member[path[:end]]; !known {
-			g.member[path[:end]] = false
-			g.ancestors = append(g.ancestors, path[:end])
-		}
+func (g *Groups) relate(name string) {
+	if _, known := g.member[name]; !known && name != "" {
+		g.member[name] = false
+		g.related = append(g.related, name)
 	}
 }
 
@@ -83,12 +95,12 @@ func (g *Groups) reachedBy(r *rule) bool {
 	return member || related && r.Permission == Deny || r.principal.Name == Wildcard
 }
 
-// Names returns the names, sorted.
+// Names returns the names, sorted, without the doubtful ones.
 func (g *Groups) Names() []string {
 	if g == nil {
 		return nil
 	}
-	return strings.Split(g.joined, separator)
+	return slices.DeleteFunc(strings.Split(g.joined, separator), func(name string) bool { return strings.HasPrefix(name, doubtMark) })
 }
 
 // Digest is equal for the same groups, and zero for none. It suits only a hint that they have changed.

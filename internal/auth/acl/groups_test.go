@@ -82,6 +82,7 @@ func TestGroups_OnlyADenyReachesSubgroups(t *testing.T) {
 		x := *indexOf(
 			Binding{Topic, Literal, "t", "User:*", Wildcard, Read, Allow},
 			Binding{Topic, Literal, "t", "Group:/contractors", Wildcard, Read, Deny},
+			Binding{Topic, Literal, "t", "Group:/ext/", Wildcard, Read, Deny},
 			Binding{Topic, Literal, "t", "Group:guests", Wildcard, Read, Deny},
 			Binding{Topic, Literal, "t", "Group:/staff", Wildcard, Write, Allow})
 		for i := range others {
@@ -91,6 +92,9 @@ func TestGroups_OnlyADenyReachesSubgroups(t *testing.T) {
 			"/contractors": {false, false}, "/contractors/agency/night": {false, false}, "/staff /contractors/agency": {false, true},
 			"/contractors-old /x/contractors": {true, false}, "guests/vip": {true, false},
 			"/staff/interns": {true, false}, "/staff/interns /staff": {true, true},
+			"/ext/a": {false, false}, "/ext": {false, false}, "/extra/a": {true, false},
+			Doubtful("guests"): {false, false}, Doubtful("/contractors/agency"): {false, false}, Doubtful("/staff"): {true, false},
+			Doubtful("/staff") + " /staff": {true, true},
 		} {
 			var p Policy
 			member := memberOf(t, strings.Fields(groups)...)

@@ -72,7 +72,7 @@ func selectRules(p *patternRules, g *Groups) (rules Selection) {
 	for name := range strings.SplitSeq(g.joined, separator) {
 		add(name)
 	}
-	for _, name := range g.ancestors {
+	for _, name := range g.related {
 		add(name)
 	}
 	return rules

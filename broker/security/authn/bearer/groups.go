@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"sluice/internal/auth/acl"
@@ -45,7 +46,7 @@ func namesIn(value any, claim string) (names []string, _ error) {
 		if looksJoined(value) {
 			return nil, joinedError(value)
 		}
-		return []string{value}, nil
+		return withParts(value, spaces)
 	case []any:
 		for _, element := range value {
 			name, isText := element.(string)
@@ -55,11 +56,46 @@ func namesIn(value any, claim string) (names []string, _ error) {
 			if inBrackets(name) && strings.Contains(name, ",") { // a list that was turned into text, and then put into another
 				return nil, joinedError(name)
 			}
-			names = append(names, name)
+			if !looksJoined(name) {
+				names = append(names, name)
+				continue
+			}
+			parts, err := withParts(name, listSeparators)
+			if err != nil {
+				return nil, err
+			}
+			names = append(names, parts...)
 		}
 		return names, nil
 	}
 	return nil, errNotNames
+}
+
+var (
+	spaces         = regexp.MustCompile(` +`)
+	listSeparators = regexp.MustCompile(`\s*[,;|\n\t]\s*| +\B`) // the last precedes a path
+)
+
+// maxParts keeps the runs of one text's parts within acl.MaxGroups.
+const maxParts = 40
+
+// withParts is for a text that may be one group, such as "Domain Users", or several. It has the rights of the one,
+// and the DENY of each run of its parts, any of which could be a group.
+func withParts(text string, separators *regexp.Regexp) ([]string, error) {
+	gaps := separators.FindAllStringIndex(text, maxParts)
+	if len(gaps) == maxParts {
+		return nil, joinedError(text)
+	}
+	gaps = slices.Concat([][]int{{0, 0}}, gaps, [][]int{{len(text), len(text)}})
+	names := []string{text}
+	for i, before := range gaps {
+		for _, after := range gaps[i+1:] {
+			if run := text[before[1]:after[0]]; run != text {
+				names = append(names, acl.Doubtful(run))
+			}
+		}
+	}
+	return names, nil
 }
 
 // secondDN finds where a distinguished name follows the last part of another.
