@@ -25,6 +25,8 @@ type Change struct {
 	// DeadLetterTopic is missing, unless it is "". CreateDeadLetterTopic must precede Update.
 	DeadLetterTopic string
 	Configs         map[string]string // for Update
+	// OnlyOrders means that Configs lack the deduplication of Spec.FIFO, which would drop jobs that are waiting.
+	OnlyOrders bool
 }
 
 // Pending returns the Change of a queue, once the broker has confirmed that it would accept the configs.
@@ -44,11 +46,14 @@ func (c *Client) Pending(ctx context.Context, s Spec) (change Change, _ error) {
 	change.Configs = s.groupConfigs()
 	if change.Exists {
 		change.Configs = s.changesTo(current)
-	} else {
-		err = c.checkName(ctx, s)
-	}
-	if err != nil {
+	} else if err := c.checkName(ctx, s); err != nil {
 		return change, err
+	}
+	if change.Exists && change.Configs[queuewire.DedupHeader] != "" && s.Configs[queuewire.DedupHeader] == "" {
+		change.OnlyOrders = waitingJobs(c.Describe(ctx, s.Name)) != ""
+	}
+	if change.OnlyOrders {
+		delete(change.Configs, queuewire.DedupHeader)
 	}
 	switch q := s.ownParts(); {
 	case q.DeadLetterTopic == "":

@@ -39,12 +39,6 @@ func (q queueEdit) plan(c *call.Call) (*provision.Plan, error) {
 	for key, value := range entry.Configs { // Kafka's default would, for one, run the jobs of aborted transactions
 		configs[key] = cmp.Or(value, queue.DefaultConfig(q.Queue, key))
 	}
-	// Deduplication would also drop the duplicates among the jobs that the queue has accepted.
-	_, asked := entry.Configs[queuewire.DedupHeader]
-	onlyOrders := valueOf(q.FIFO) && !asked && d.Configs[queuewire.DedupHeader] == "" && (d.Total() > 0 || d.Error != "")
-	if onlyOrders {
-		configs[queuewire.DedupHeader] = ""
-	}
 	entry.Configs = configs
 	cluster := provision.Cluster{Kafka: c.Client, Timeout: call.RequestTimeout}
 	plan, err := cluster.Plan(c, &setup.File{Queues: []setup.Queue{entry}}, provision.Options{})
@@ -56,9 +50,6 @@ func (q queueEdit) plan(c *call.Call) (*provision.Plan, error) {
 	case slices.ContainsFunc(plan.Steps, func(s provision.Step) bool { return s.Action == "create" && s.Kind == "queue" }):
 		// That step would give every other setting its default.
 		return nil, fmt.Errorf("%w; %s", queue.ErrNotStarted, d.StartAdvice())
-	case onlyOrders:
-		plan.Notes = append(plan.Notes, fmt.Sprintf("queue %s orders its jobs by key, but drops no duplicates, because jobs are waiting; "+
-			"for that, add %s=%s to its other group configs", q.Queue, queuewire.DedupHeader, queue.DedupHeader))
 	}
 	return plan, nil
 }

@@ -1,15 +1,13 @@
 package provision
 
 // A user stays in the files under users when its last ACL goes, but a group of users has no such place. So a
-// declaration with ACLs also states which groups may use its topics, and an ALLOW of any other is surplus.
+// declaration also states which groups may use its topics, and an ALLOW of any other is surplus.
 
 import (
 	"context"
 	"maps"
 	"slices"
 	"strings"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/addon/setup"
 	"sluice/client/access"
@@ -55,7 +53,7 @@ func isForAll(b acl.Binding) bool { return b.Pattern == acl.Literal && b.Name ==
 // unnamedGroups plans the ACLs on the file's topics of the groups that it does not name.
 func (p *planner) unnamedGroups(ctx context.Context) error {
 	topics := p.topicPlaces()
-	if p.file.ACLs == nil || len(topics.names) == 0 {
+	if len(topics.names) == 0 {
 		return nil
 	}
 	filter := acl.Everything()
@@ -63,7 +61,7 @@ func (p *planner) unnamedGroups(ctx context.Context) error {
 	var all []acl.Binding
 	err := p.retry(ctx, func(ctx context.Context) (err error) {
 		all, err = access.DescribeACLs(ctx, p.Kafka, filter)
-		return ignore(err, kerr.SecurityDisabled)
+		return p.unlessWithoutACLs(err)
 	})
 	if err != nil {
 		return err
@@ -98,9 +96,13 @@ func (p *planner) unnamedGroup(place setup.Place, group string, bindings []acl.B
 	if len(staying) > 0 {
 		p.note(place, "%s also has %s, which the file lacks; an entry for that group with `allow: []` makes it a difference", group, describeRights(staying))
 	}
-	switch {
+	switch prefixed := slices.IndexFunc(surplus, func(b acl.Binding) bool { return b.Pattern == acl.Prefixed }); {
 	case len(surplus) == 0:
 		return nil
+	case prefixed >= 0: // deleting it would also take the topics of others from the group
+		return p.refuse(place, "%s keeps %s, although no file names that group; that reaches beyond the declared topics, so declare it, "+
+			"or take it back with `sluice acl remove`, or with an entry for that group with `allow: []` and `sluice apply --replace-acls`",
+			group, describeRights(surplus[prefixed:prefixed+1]))
 	case p.ReplaceACLs:
 		p.deleteACLs(place, surplus)
 		return nil

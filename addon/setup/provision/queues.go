@@ -67,6 +67,10 @@ func (p *planner) updateQueue(ctx context.Context, q setup.Queue, spec queue.Spe
 		p.add(q.Place, Step{Action: "create", Kind: "topic", Name: topic, Detail: "dead letters of " + q.Name},
 			func(ctx context.Context, c *connection) error { return c.queues.CreateDeadLetterTopic(ctx, spec) })
 	}
+	if change.OnlyOrders {
+		p.skip(q.Place, "queue %s orders its jobs by key, but drops no duplicates, because jobs are waiting; repeat the change when none is, "+
+			"or give the queue the group config %s=%s, which drops those among them too", q.Name, queuewire.DedupHeader, queue.DedupHeader)
+	}
 	if len(change.Configs) > 0 {
 		shown := maps.Clone(change.Configs)
 		for key, value := range shown {

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/addon/registry/schemas"
+	"sluice/addon/setup/provision"
 	"sluice/broker/brokertest"
 	"sluice/client"
 	"sluice/client/access"
@@ -76,8 +77,7 @@ func TestApply_AUserWithoutEntriesHasNoRights(t *testing.T) {
 		const bob = "users: [{name: bob, password-env: PASSWORD_BOB}]\n"
 		w := startProvisioned(t, 1, "")
 		w.apply(bob + "acls: [{user: bob, allow: read, topics: a}, {user: ann, deny: read, topics: pay, prefixed: true}]")
-		w.equal(w.apply(bob), "")
-		for _, section := range []string{"acls:", "acls: []"} {
+		for _, section := range []string{"", "acls:", "acls: []"} {
 			_, err := w.plan(bob + section)
 			w.Contains(err, "f:1: User:bob keeps ALLOW READ on TOPIC a")
 		}
@@ -94,12 +94,13 @@ func TestApply_AGroupThatLeavesTheFilesLosesTheirTopics(t *testing.T) {
 		w := startProvisioned(t, 1, "")
 		w.apply(`acls: [{user: "Group:ops", allow: read, topics: '*'}, {user: app, allow: read, topics: payroll},
   {user: "Group:others", allow: read, topics: [payroll2, pay]}, {user: "Group:others", allow: read, topics: payz, prefixed: true}]`)
-		for _, gone := range []string{"topics: payroll", "topics: pay, prefixed: true", "topics: jobs", "topics: dlq.jobs"} {
+		for _, gone := range []string{"topics: payroll", "topics: jobs", "topics: dlq.jobs"} {
 			w.replaceACLs = false
 			w.apply(declared + `acls: [{user: "Group:auditors", allow: read, ` + gone + "}]")
-			w.equal(w.apply(declared), "")
+			_, err := w.plan(declared)
+			w.Contains(err, "Group:auditors keeps ALLOW READ")
 			const renamed = declared + `acls: [{user: "Group:audit", allow: write, topics: other}]`
-			_, err := w.plan(renamed)
+			_, err = w.plan(renamed)
 			w.Contains(err, "Group:auditors keeps ALLOW READ")
 			w.replaceACLs = true
 			said := w.apply(renamed)
@@ -109,6 +110,36 @@ func TestApply_AGroupThatLeavesTheFilesLosesTheirTopics(t *testing.T) {
 		}
 		w.equal(w.apply(declared+`acls: [{user: "Group:ops", allow: []}, {user: app, allow: [], topics: payroll}]`),
 			"delete acl Group:ops: ALLOW READ on TOPIC *\ndelete acl User:app: ALLOW READ on TOPIC payroll")
+	})
+}
+
+func TestApply_DeletesThePrefixOfAGroupOnlyIfAFileNamesIt(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const declared = "topics: [{name: payroll}]\n"
+		w := startProvisioned(t, 1, "")
+		w.apply(declared + `acls: [{user: "Group:auditors", allow: read, topics: pay, prefixed: true}]`)
+		w.replaceACLs = true
+		_, err := w.plan(declared)
+		w.Contains(err, "Group:auditors keeps ALLOW READ on TOPIC prefix pay, although no file names that group; that reaches beyond")
+		w.equal(w.apply(declared+`acls: [{user: "Group:auditors", allow: []}]`), "delete acl Group:auditors: ALLOW READ on TOPIC prefix pay")
+	})
+}
+
+func TestApply_DropsNoWaitingDuplicateForFIFO(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const fifo = "queues: [{name: q, fifo: true}]"
+		w := startProvisioned(t, 1, "")
+		w.apply("queues: [{name: q}]")
+		w.Send("q", "a dedup-id=1", "b dedup-id=1")
+		plan, err := w.plan(fifo)
+		w.Must(err)
+		w.Contains(plan.Skipped, "drops no duplicates")
+		w.Must(plan.Apply(w.Context(), func(provision.Step) {}))
+		w.Counts("q", "ready=2")
+		w.Must(w.Queues.Purge(w.Context(), "q"))
+		w.equal(w.apply(fifo), "update queue q: sluice.share.dedup.header=dedup-id")
 	})
 }
 
