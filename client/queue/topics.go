@@ -24,6 +24,13 @@ const (
 	letterHeadroom = 64 << 10
 )
 
+// UnsuitableTopicError refuses a queue because of one of its topics. Nothing has been changed.
+type UnsuitableTopicError struct{ error }
+
+func unsuitable(format string, args ...any) error {
+	return UnsuitableTopicError{fmt.Errorf(format, args...)}
+}
+
 // planTopics checks the topics that exist, and adds the others to a definition, which it validates.
 // Using a topic that exists needs no CREATE permission.
 func (c *creation) planTopics(ctx context.Context, found snapshot, d *definition) error {
@@ -41,7 +48,7 @@ func (c *creation) planTopics(ctx context.Context, found snapshot, d *definition
 	}
 	source := found.source.configs
 	if c.spec.DeleteOnAck && source[queuewire.DeleteOnAck] != "true" {
-		return cmp.Or(found.source.denied, fmt.Errorf(
+		return cmp.Or(found.source.denied, unsuitable(
 			"topic %s already exists; create the queue without delete on ack, then set %s=true on the topic", c.parts.Topic, queuewire.DeleteOnAck))
 	}
 	d.topics = c.spec.missingDeadLetters(found, source)
@@ -107,15 +114,15 @@ func (c *Client) checkDeadLetters(ctx context.Context, s *Spec, found foundTopic
 		return nil
 	}
 	if prefix := c.deadLetterPrefix(ctx); !strings.HasPrefix(q.DeadLetterTopic, prefix) {
-		return fmt.Errorf("the name of dead-letter topic %s must start with %q", q.DeadLetterTopic, prefix)
+		return unsuitable("the name of dead-letter topic %s must start with %q", q.DeadLetterTopic, prefix)
 	}
 	switch owner := configs[queuewire.Owner]; {
 	case found.denied != nil, !found.exists:
 		return found.denied
 	case owner != "" && owner != q.Name:
-		return fmt.Errorf("topic %s belongs to queue %s; to share it, declare it under topics in a set-up file", q.DeadLetterTopic, owner)
+		return unsuitable("topic %s belongs to queue %s; to share it, declare it under topics in a set-up file", q.DeadLetterTopic, owner)
 	case configs[AcceptsDeadLetters] != "true":
-		return fmt.Errorf("topic %s exists without %s=true", q.DeadLetterTopic, AcceptsDeadLetters)
+		return unsuitable("topic %s exists without %s=true", q.DeadLetterTopic, AcceptsDeadLetters)
 	}
 	return nil
 }

@@ -46,6 +46,8 @@ func withStatus(err error) error {
 	case errors.Is(err, queue.ErrExists), errors.Is(err, queue.ErrNoDeadLetters), errors.Is(err, queue.ErrTooScattered),
 		errors.Is(err, queue.ErrNotStarted), errors.Is(err, kafkaclient.ErrRecreated), errors.Is(err, replay.ErrTooFewPartitions):
 		return web.Errorf(http.StatusConflict, "%w", err)
+	case errors.As(err, new(queue.UnsuitableTopicError)):
+		return BadRequest("%w", err)
 	case !ok:
 		return err
 	case statusOfError[kafka.Code] != 0:

@@ -9,6 +9,7 @@ import (
 	"sluice/addon/console/call"
 	"sluice/addon/records/topicschema"
 	kafkaclient "sluice/client"
+	"sluice/client/queue"
 	"sluice/client/retention"
 	"sluice/internal/units"
 )
@@ -94,14 +95,18 @@ func Values(c *call.Call, q ConfigResource) (map[string]string, error) {
 type configChange struct {
 	ConfigResource
 	Key        string  `json:"key"`
-	Value      *string `json:"value" doc:"Null removes the override."`
+	Value      *string `json:"value" doc:"Null removes the override, or gives a queue the value of a new one."`
 	AcceptLoss bool    `json:"accept_loss,omitempty" doc:"Has no effect."`
 }
 
-func (q configChange) parse() (kafkaclient.ConfigChange, error) {
+func (q configChange) parse(c *call.Call) (kafkaclient.ConfigChange, error) {
 	change := kafkaclient.ConfigChange{Name: q.Key, Op: kmsg.IncrementalAlterConfigOpDelete}
 	if _, known := configKinds[q.Kind]; !known {
 		return change, errConfigKind
+	}
+	// Kafka's default would, for one, run the jobs of aborted transactions.
+	if ofQueues := queue.DefaultConfig(q.Name, q.Key); q.Value == nil && q.Kind == "group" && ofQueues != "" && c.IsQueue(q.Name) {
+		q.Value = &ofQueues
 	}
 	if q.Value == nil {
 		return change, nil
@@ -127,7 +132,7 @@ func forecast(c *call.Call, r ConfigResource, change kafkaclient.ConfigChange) r
 }
 
 func configLosses(c *call.Call, q configChange) ([]string, error) {
-	change, err := q.parse()
+	change, err := q.parse(c)
 	if err != nil {
 		return nil, err
 	}
@@ -139,7 +144,7 @@ func configLosses(c *call.Call, q configChange) ([]string, error) {
 }
 
 func alterConfig(c *call.Call, q configChange) (call.Empty, error) {
-	change, err := q.parse()
+	change, err := q.parse(c)
 	if err != nil {
 		return call.Empty{}, err
 	}

@@ -20,7 +20,8 @@ import (
 const stopTimeout = call.RequestTimeout - 5*time.Second
 
 type mirrorName struct {
-	Name string `query:"name" json:"-"`
+	Name  string `query:"name" json:"-"`
+	Shown string `query:"identity" json:"-" doc:"The mirror's identity, as last seen. The request fails if it has another."`
 }
 
 type mirrorAudit struct {
@@ -49,19 +50,22 @@ func newMirrorAudit(audit status.Audit) mirrorAudit {
 }
 
 // supervisedMirror waits for the supervisor's report, without which it is unknown what has switched over.
-func supervisedMirror(c *call.Call, name string) (mirrors.Mirror, error) {
-	m, err := mirrors.Describe(c, c.Client, name)
+func supervisedMirror(c *call.Call, q mirrorName) (mirrors.Mirror, error) {
+	m, err := mirrors.Describe(c, c.Client, q.Name)
 	if errors.Is(err, mirrors.ErrNotFound) {
 		return m, web.Errorf(http.StatusNotFound, "%w", err)
 	}
+	if err == nil && q.Shown != "" && q.Shown != identityOf(m) {
+		return m, web.Errorf(http.StatusConflict, "The mirror %s now has another source or other topics than this page shows. Reload the page.", q.Name)
+	}
 	if err == nil && !m.Supervised {
-		m, err = mirrors.Await(c, c.Client, name, func(m mirrors.Mirror) bool { return m.Supervised })
+		m, err = mirrors.Await(c, c.Client, q.Name, func(m mirrors.Mirror) bool { return m.Supervised })
 	}
 	return m, call.Refusal(err)
 }
 
 func verifyMirror(c *call.Call, q mirrorName) (mirrorAudit, error) {
-	if _, err := supervisedMirror(c, q.Name); err != nil {
+	if _, err := supervisedMirror(c, q); err != nil {
 		return mirrorAudit{}, err
 	}
 	audit, err := mirrors.Verify(c, c.Client, q.Name, false)
@@ -71,7 +75,7 @@ func verifyMirror(c *call.Call, q mirrorName) (mirrorAudit, error) {
 	return newMirrorAudit(audit), call.Refusal(err)
 }
 
-func alterMirror(c *call.Call, name string, change func(mirrors.Mirror) mirrors.Change) (call.Empty, error) {
+func alterMirror(c *call.Call, name mirrorName, change func(mirrors.Mirror) mirrors.Change) (call.Empty, error) {
 	m, err := supervisedMirror(c, name)
 	if err != nil {
 		return call.Empty{}, err
@@ -84,7 +88,7 @@ func alterMirror(c *call.Call, name string, change func(mirrors.Mirror) mirrors.
 }
 
 func pauseMirror(c *call.Call, q mirrorName) (call.Empty, error) {
-	return alterMirror(c, q.Name, func(mirrors.Mirror) mirrors.Change { return mirrors.Change{Goal: mirror.Pause} })
+	return alterMirror(c, q, func(mirrors.Mirror) mirrors.Change { return mirrors.Change{Goal: mirror.Pause} })
 }
 
 type mirrorResumption struct {
@@ -93,7 +97,7 @@ type mirrorResumption struct {
 }
 
 func resumeMirror(c *call.Call, q mirrorResumption) (call.Empty, error) {
-	return alterMirror(c, q.Name, func(m mirrors.Mirror) mirrors.Change {
+	return alterMirror(c, q.mirrorName, func(m mirrors.Mirror) mirrors.Change {
 		change := m.Resumption(false)
 		change.Accepted = q.Accept // those that the user has seen, not those of now
 		return change
@@ -106,7 +110,7 @@ type mirrorTopics struct {
 }
 
 func matchingTopics(c *call.Call, q mirrorTopics) (mirrors.Mirror, []string, error) {
-	m, err := supervisedMirror(c, q.Name)
+	m, err := supervisedMirror(c, q.mirrorName)
 	if err != nil {
 		return m, nil, err
 	}

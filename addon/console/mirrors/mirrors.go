@@ -2,6 +2,8 @@ package mirrors
 
 import (
 	"context"
+	"crypto/sha256"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -13,6 +15,7 @@ import (
 
 type mirrorSummary struct {
 	Name     string          `json:"name"`
+	Identity string          `json:"identity" doc:"Changes with its source or its choice of topics."`
 	State    string          `json:"state"`
 	Source   []string        `json:"source"`
 	Groups   int             `json:"groups"`
@@ -61,8 +64,13 @@ func listMirrors(c *call.Call, _ call.Empty) (mirrorList, error) {
 	return list, nil
 }
 
+// identityOf stands for an ID, which a mirror lacks. One that was deleted and created again may have the same name.
+func identityOf(m mirrors.Mirror) string {
+	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendf(nil, "%q", [][]string{m.Seeds, m.Spec.Topics, m.Spec.Exclude})))
+}
+
 func summarizeMirror(m mirrors.Mirror) mirrorSummary {
-	s := mirrorSummary{Name: m.Name, State: string(m.State), Source: m.Seeds, Groups: m.Groups, Notes: slices.Concat(m.Notes, m.Waiting)}
+	s := mirrorSummary{Name: m.Name, Identity: identityOf(m), State: string(m.State), Source: m.Seeds, Groups: m.Groups, Notes: slices.Concat(m.Notes, m.Waiting)}
 	s.Paused, s.Switched = m.Goal == mirror.Pause, m.Switch != nil
 	if m.Audit != nil && len(m.Audit.Findings) > 0 {
 		s.Audit = new(newMirrorAudit(*m.Audit))

@@ -75,5 +75,8 @@ func previewCreateQueue(c *call.Call, q queueCreation) (QueueEffect, error) {
 			return QueueEffect{}, web.Errorf(http.StatusConflict, "The queue %s already exists. Edit it on its page.", q.Queue)
 		}
 	}
+	if _, err := c.Queues().Pending(c, spec); err != nil {
+		return QueueEffect{}, err
+	}
 	return q.effect(c.Queues().PreviewCreate(c, spec)), nil
 }

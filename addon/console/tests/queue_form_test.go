@@ -37,6 +37,21 @@ func TestAnEditOfAQueue_ResetsToTheQueuesDefault(t *testing.T) {
 		d, err := c.Queues.Describe(c.Context(), "q")
 		c.Must(err)
 		c.Equal([]string{d.Configs["share.isolation.level"], d.Configs["share.auto.offset.reset"], d.Configs["sluice.share.ttl.header"]}, "[read_committed earliest ]")
+
+		c.expect(0, `PUT configs?kind=group&name=q {"key":"share.isolation.level","value":"read_uncommitted"}`, 200)
+		c.expect(0, `PUT configs?kind=group&name=q {"key":"share.isolation.level","value":null}`, 200)
+		c.expect(0, "GET configs?kind=group&name=q", 200, `"key":"share.isolation.level","value":"read_committed"`)
+	})
+}
+
+func TestCreateQueue_RefusesAnUnsuitableTopic(t *testing.T) {
+	t.Parallel()
+	withNodes(t, 1, broker.Config{}, func(c consoleWorld) {
+		c.CreateTopic("t", 1)
+		for _, path := range []string{"queue/preview", "queue"} {
+			c.expect(0, "POST "+path+`?queue=q {"dead_letter_topic":"failed"}`, 400, "must start with")
+		}
+		c.expect(0, `POST queue?queue=t {"delete_on_ack":true}`, 400, "already exists")
 	})
 }
 

@@ -530,6 +530,7 @@ export type MirrorSummary = {
   audit?: MirrorAudit
   failures: MirrorFailure[]
   groups: number
+  identity: string
   name: string
   notes: string[]
   paused: boolean

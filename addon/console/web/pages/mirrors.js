@@ -45,7 +45,10 @@ const mirror = (page, m) => [
 ]
 
 /** @param {MirrorSummary} m */
-const verify = (m) => api('GET /console/mirror/audit', { query: { name: m.name } })
+const shown = (m) => ({ name: m.name, identity: m.identity })
+
+/** @param {MirrorSummary} m */
+const verify = (m) => api('GET /console/mirror/audit', { query: shown(m) })
 
 /** @type {Record<string, [import('../ui/widgets.js').Tone, string]>} */
 const KINDS = {
@@ -72,7 +75,7 @@ const auditView = (audit) => [
 
 /** @param {Page} page @param {MirrorSummary} m */
 function mirrorActions(page, m) {
-  const query = { name: m.name }
+  const query = shown(m)
   const losses = m.failures.filter((f) => f.loss)
   const hasStopped = m.switched || m.topics.some((t) => t.states.includes('stopped'))
   return [
@@ -119,7 +122,7 @@ function switchOver(page, m, audit) {
       hasFences && { name: 'lift', label: 'Lift the DENYs that look like fences', type: 'checkbox' },
     ],
     submit: (values) => api('POST /console/mirror/stop', {
-      query: { name: m.name }, body: { topics: patterns(values), accept: values.accept ? losses : [], liftFences: Boolean(values.lift) },
+      query: shown(m), body: { topics: patterns(values), accept: values.accept ? losses : [], liftFences: Boolean(values.lift) },
     }).then(() => 'Asked for the switch-over.'),
   })
 }
