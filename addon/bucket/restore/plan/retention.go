@@ -50,6 +50,9 @@ func (p *Plan) keepRetention() {
 		}
 		for key, value := range old {
 			if _, own := configs[key]; !own && value != defaults[key] && !weakensBackup(key, value) {
+				if t.Queued && key == "retention.bytes" { // the old brokers' size spared the jobs, and the topic's would not
+					value = "-1"
+				}
 				configs[key] = value
 				changed[key+"="+value] = append(changed[key+"="+value], t.Name)
 			}

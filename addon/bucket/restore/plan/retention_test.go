@@ -39,14 +39,14 @@ func TestKeepRetention_BuiltIn(t *testing.T) {
 }
 
 func TestKeepRetention_StillSparesTheJobsOfAQueue(t *testing.T) {
-	state := &backup.State{Defaults: map[string]string{"retention.ms": "5"}}
+	state := &backup.State{Defaults: map[string]string{"retention.ms": "5", "retention.bytes": "9"}}
 	queue, other := &backup.Recoverable{Name: "q", Queued: true}, &backup.Recoverable{Name: "other"}
 	p := &Plan{View: View{
 		Live: &backup.State{}, Defaults: func([]logrecord.ClusterRecord) map[string]string { return map[string]string{"retention.ms": "7"} },
 		Store: &backup.Survey{State: state, Topics: []*backup.Recoverable{queue, other}},
 	}, Report: &backup.Report{}}
 	p.keepRetention()
-	if got, want := fmt.Sprint(queue.Configs, other.Configs), "map[retention.ms:5 sluice.retention.waits.for.queues:true] map[retention.ms:5]"; got != want {
+	if got, want := fmt.Sprint(queue.Configs, other.Configs), "map[retention.bytes:-1 retention.ms:5 sluice.retention.waits.for.queues:true] map[retention.bytes:9 retention.ms:5]"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
