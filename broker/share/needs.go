@@ -11,6 +11,7 @@ import (
 
 	"sluice/broker/config"
 	"sluice/broker/share/persister"
+	"sluice/protocol/ext/mirror"
 	"sluice/protocol/ext/owntopic"
 	"sluice/protocol/ext/queuewire"
 	"sluice/protocol/ext/report"
@@ -28,7 +29,7 @@ type Needs struct {
 	// From is the first offset that one of them needs, in the partitions that this broker leads. It is at
 	// most the log end offset from before the sweep asked, since later records may be for a later queue.
 	From map[topicpartition.Key]int64
-	// Last is the queue that is furthest behind in each of those partitions, unless it is a mirror's copy.
+	// Last is the queue that is furthest behind in each of those partitions.
 	Last map[topicpartition.Key]string
 }
 
@@ -72,6 +73,9 @@ func (l *Leader) NeededFrom(topic string, id topicpartition.Key) int64 {
 	if n == nil || n.From[id] == 0 || l.awaitsQueue(n, topic) {
 		return 0
 	}
+	if n.Topics[topic] && IsCopy(n.Image, topic) { // a rehearsal finishes jobs that are still due on the source
+		return 0
+	}
 	// A shorter retention may have come with a new queue, and a restored topic has its old ID.
 	_, then, _ := persister.Locate(n.Image, id.TopicID, id.Index) // From has only its partitions
 	_, now, err := persister.Locate(image, id.TopicID, id.Index)
@@ -95,10 +99,15 @@ func (l *Leader) HoldingQueue() (most *report.Holder) {
 			continue
 		}
 		if records := replica.ExpiredTo() - replica.LogStartOffset(); records > cmp.Or(most, &report.Holder{}).Records {
-			most = &report.Holder{Group: holder, Topic: t.Name, Records: records}
+			most = &report.Holder{Group: holder, Topic: t.Name, Records: records, Copy: IsCopy(n.Image, t.Name)}
 		}
 	}
 	return most
+}
+
+// IsCopy reports whether a mirror writes a topic.
+func IsCopy(image *metadata.Image, topic string) bool {
+	return image.Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: topic})[mirror.MarkKey] != ""
 }
 
 // AnyQueue reports whether any group is a queue.

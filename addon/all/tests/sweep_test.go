@@ -106,3 +106,20 @@ func TestRetention_TheDoctorNamesAQueueThatHoldsExpiredRecords(t *testing.T) {
 		})
 	}
 }
+
+func TestRetention_TheDoctorsPurgeFreesTheTopic(t *testing.T) {
+	t.Parallel()
+	const month = 30 * 24 * time.Hour
+	for _, spec := range []queue.Spec{{Name: "t"}, {Name: "t", Delay: month}, {Name: "t", TTL: month}, {Name: "q", Topic: "t", FIFO: true}} {
+		brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+			w.CreateQueue(spec)
+			w.Send("t", "job dedup-id=1")
+			w.Pass(11 * time.Minute) // the window of deduplication ignores AdvanceClock
+			w.Must(w.Controls.AdvanceClock(w.Context(), 8*24*time.Hour))
+			w.Equal([]bool{doctorFinds(w, "`sluice queue purge "+spec.Name+"`"), doctorFinds(w, "group delete")}, "[true false]")
+			w.Must(w.Queues.Purge(w.Context(), spec.Name))
+			w.Must(w.Controls.AdvanceClock(w.Context(), time.Second))
+			wantLogStart(w, "1")
+		})
+	}
+}

@@ -76,8 +76,12 @@ func checkHoldingQueues(c Cluster, f *findings) {
 		holder, change := "a queue that you may not describe", "run `sluice doctor` as an administrator"
 		if h.Topic != "" {
 			holder = fmt.Sprintf("queue %s, which has unfinished jobs in topic %s", h.Group, h.Topic)
-			change = fmt.Sprintf("run its workers or, if nobody needs those jobs, `sluice queue delete %[1]s`; "+
-				"if it reads that topic by mistake, `sluice group delete %[1]s --topic %[2]s`", shell.Operand(h.Group), shell.Quote(h.Topic))
+			change = fmt.Sprintf("if you need those jobs, run its workers; a delayed job stays until it is due, and a TTL ends the wait by itself; "+
+				"otherwise `sluice queue purge %[1]s` drops all its waiting jobs, and `sluice queue delete %[1]s` also removes the queue "+
+				"and the topics that it has created", shell.Operand(h.Group))
+		}
+		if h.Copy {
+			change = "a mirror copies the topic, so do this on its source, unless the queue exists only here: " + change
 		}
 		f.add(Warning, "queue-holds-records", fmt.Sprintf("broker %d keeps %s for %s", b.ID, units.Count(h.Records, "expired record"), holder), change)
 	}

@@ -19,7 +19,6 @@ import (
 	"sluice/broker/coordinator/group"
 	"sluice/broker/service"
 	"sluice/broker/share"
-	"sluice/protocol/ext/mirror"
 	"sluice/protocol/ext/owntopic"
 	"sluice/protocol/topicpartition"
 	"sluice/replication/metadata"
@@ -107,6 +106,9 @@ type led struct {
 	// unchecked is from Sweeper.Unchecked, as it was before the readers were listed.
 	unchecked bool
 	onAck     bool // the topic deletes on ack
+	// copied means that a mirror follows the source's deletions. A rehearsal here finishes jobs that are still due
+	// there, so the sweep only finds the readers' positions.
+	copied bool
 }
 
 // sweep leaves out the quiet partitions unless it is complete. used is false if no group or topic uses the features.
@@ -131,12 +133,13 @@ func (s *Sweeper) sweep(ctx context.Context, complete bool) (used bool, _ error)
 	due := ledPartitions(image, l.NodeID, readers)
 	for i, p := range due {
 		for _, r := range p.readers {
-			if p.Index < r.QueuePartitions {
+			if p.Index < r.QueuePartitions && !p.copied {
 				_ = l.Preload(string(r.Group), p.Key) // fails only if the partition has just moved
 			}
 		}
 		due[i].unchecked = unchecked[topicpartition.Of(p.name, p.Index)]
-		_, due[i].onAck = slices.BinarySearch(onAck, p.name)
+		_, deletes := slices.BinarySearch(onAck, p.name)
+		due[i].onAck = deletes && !p.copied
 	}
 	if incomplete != nil {
 		if complete {
@@ -165,13 +168,13 @@ func ledPartitions(image *metadata.Image, self metadata.BrokerID, readers []grou
 	}
 	for name, readers := range byTopic {
 		t, ok := image.Topic(name)
-		// A mirror's copy follows the source's deletions. A rehearsal here finishes jobs that are still due there.
-		if !ok || image.Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: name})[mirror.MarkKey] != "" {
+		if !ok {
 			continue
 		}
+		copied := share.IsCopy(image, name)
 		for index := range t.Partitions {
 			if p := &t.Partitions[index]; p.Leader == self {
-				all = append(all, led{Key: topicpartition.Key{TopicID: t.ID, Index: int32(index)}, Partition: p, name: name, readers: readers})
+				all = append(all, led{Key: topicpartition.Key{TopicID: t.ID, Index: int32(index)}, Partition: p, name: name, readers: readers, copied: copied})
 			}
 		}
 	}

@@ -149,4 +149,5 @@ type Holder struct {
 	Group   string `json:"group,omitempty"`
 	Topic   string `json:"topic,omitempty"`
 	Records int64  `json:"records"`
+	Copy    bool   `json:"copy,omitempty"` // a mirror writes the topic
 }
