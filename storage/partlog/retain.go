@@ -148,7 +148,7 @@ func (l *Log) beyondSizeLocked(c *Config) deletable {
 	}
 	neededFrom := max(l.neededFrom.Load(), l.logStart.Load())
 	return func(s *segment.Segment, next int64) (bool, error) {
-		if surplus < s.Size() || c.SizeWaits && next > neededFrom {
+		if surplus < s.Size() || !c.SizeRemoves(next > neededFrom) {
 			return false, nil
 		}
 		surplus -= s.Size()

@@ -64,6 +64,14 @@ func (c *Cursor) ExpireTo(expired int64) int64 {
 	return min(expired, c.Purged())
 }
 
+// Restart returns Start if records that were copied may precede it, as after Described, and otherwise 0.
+func (p *Progress) Restart() int64 {
+	if p.FirstSourceStart == nil || p.Start <= *p.FirstSourceStart {
+		return 0
+	}
+	return p.Start
+}
+
 // Described takes the response to DescribeTopic, which a cursor asks for at a gap.
 func (c *Cursor) Described(local, source Retention, nowMs int64) {
 	// Retention deletes records that no group has finished, so it must not be a possible cause.
@@ -72,7 +80,7 @@ func (c *Cursor) Described(local, source Retention, nowMs int64) {
 		c.skip(c.gap)
 		return
 	}
-	c.Start = c.gap.To // no group needs those records, so the copy starts again after them
+	c.Start = c.gap.To // no group of the source needs those records, so the copy starts again after them
 	c.Changed = true
 	c.step = copying
 }

@@ -26,8 +26,9 @@ var errNoConfigs = errors.New("the cluster does not serve DescribeConfigs")
 
 // describedConfigs are those of one resource, or the cluster's error.
 type describedConfigs struct {
-	configs map[string]string
-	err     error
+	configs   map[string]string
+	inherited map[string]string // those of a topic's configs that it does not set itself
+	err       error
 }
 
 // hidesConfigs reports whether a source will go on refusing to describe configs.
@@ -59,13 +60,17 @@ func describeConfigs(
 		return all
 	}
 	for _, r := range response.Resources {
-		configs := map[string]string{}
+		d := describedConfigs{map[string]string{}, map[string]string{}, kerr.ErrorForCode(r.ErrorCode)}
 		for _, c := range r.Configs {
-			if c.Value != nil && keep(c) {
-				configs[c.Name] = *c.Value
+			if c.Value == nil || !keep(c) {
+				continue
+			}
+			d.configs[c.Name] = *c.Value
+			if c.Source != kmsg.ConfigSourceDynamicTopicConfig {
+				d.inherited[c.Name] = *c.Value
 			}
 		}
-		all[r.ResourceName] = describedConfigs{configs, kerr.ErrorForCode(r.ErrorCode)}
+		all[r.ResourceName] = d
 	}
 	return all
 }
@@ -117,6 +122,7 @@ func (p *pass) copyConfigs(ctx context.Context) {
 		case hidesConfigs(d.err):
 			hidden = append(hidden, t.Name)
 		case p.slow.check("topic "+t.Name, atSource(d.err)):
+			p.memory.inherited[t.Name] = d.inherited
 			p.slow.check("topic "+t.Name, p.applyTopicConfigs(ctx, t, d.configs))
 		}
 	}

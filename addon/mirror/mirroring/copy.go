@@ -172,7 +172,7 @@ func (c *partitionCopy) append(batches []byte, nowMs int64) error {
 // advanceStart deletes the empty batches before the first copied record, and follows purges.
 func (c *partitionCopy) advanceStart(now time.Duration) error {
 	var start int64
-	if c.stored.Begun {
+	if c.stored.Begun && c.stored.Restart() == 0 { // a queue here may need the records before a restart
 		start = c.stored.Start
 	}
 	if now < c.describedUntil {
@@ -191,7 +191,7 @@ func (c *partitionCopy) advanceStart(now time.Duration) error {
 // followTo returns the offset up to which the copy follows the source's deletions. No job counts as
 // finished on a copy, so its log would keep the expired ones for ever.
 func (c *partitionCopy) followTo() int64 {
-	return max(c.cursor.PurgeTo(c.retention(), c.sourceRetention), c.cursor.ExpireTo(c.replica.ExpiredTo()))
+	return max(c.cursor.Restart(), c.cursor.PurgeTo(c.retention(), c.sourceRetention), c.cursor.ExpireTo(c.replica.ExpiredTo()))
 }
 
 func (c *partitionCopy) retention() cursor.Retention {

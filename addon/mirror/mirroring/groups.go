@@ -33,7 +33,9 @@ func (p *pass) copyGroups(ctx context.Context, last bool) error {
 	theirs := p.wantedPositions(there, topics)
 	groups := slices.SortedFunc(maps.Keys(theirs), plan.Group.Compare)
 	p.rememberTopics(namesOf(topics), unread == nil) // needs the offsets that rememberGroups replaces
+	seenBefore := p.memory.seen
 	p.rememberGroups(ctx, there, theirs)
+	p.dropDeletedQueues(ctx, seenBefore)
 	var unstarted []plan.Group
 	if unread == nil { // a group that has failed would pass for one without offsets
 		unstarted, unread = p.unstartedQueues(ctx, there, namesOf(topics))

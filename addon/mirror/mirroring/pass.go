@@ -204,6 +204,9 @@ func (p *pass) follow(ctx context.Context) {
 	p.followSchemas(ctx, slowDue)
 	p.copyTopics(ctx)
 	p.check("group offsets", p.copyGroups(ctx, last))
+	if slowDue {
+		p.noteLocalQueues(ctx)
+	}
 	p.found.add(*p.slow)
 	p.noteGroups()
 	p.drained = p.scope.Goal.Drains() && p.stayedQuiet(ctx, slowDue) && final

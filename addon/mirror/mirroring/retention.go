@@ -37,7 +37,7 @@ func (f *fetcher) describeTopics(ctx context.Context, copies []*partitionCopy) {
 		if p.cursor == nil {
 			continue
 		}
-		purged := now >= p.describedUntil && p.cursor.Purged() > p.replica.LogStartOffset()
+		purged := now >= p.describedUntil && max(p.cursor.Purged(), p.cursor.Restart()) > p.replica.LogStartOffset()
 		if purged || p.cursor.Next().Kind == cursor.DescribeTopic {
 			due = append(due, p)
 		}

@@ -90,10 +90,8 @@ func (p *pass) decide(ctx context.Context) error {
 			p.o.Log.Warn("a forced stop goes on despite findings", zap.String("mirror", p.name), zap.Stringers("findings", p.audit.Findings))
 		}
 	}
-	if !decision.Forced { // only the source knows what it inherits
-		if err := p.disinherit(ctx, names); err != nil {
-			return err
-		}
+	if err := p.disinherit(ctx, names); err != nil {
+		return err
 	}
 	moved, err := p.movedWith(ctx, decision)
 	if err != nil {

@@ -74,7 +74,9 @@ type lasting struct {
 	fallback plan.Fallback
 	// uncopied are the selected topics of the source that had no copy in the last pass that has reached it.
 	uncopied []string
-	logged   map[status.Problem]bool // the last pass's problems, without their details
+	// inherited has the values that each topic only inherited on the source, when that last described it.
+	inherited map[string]map[string]string
+	logged    map[status.Problem]bool // the last pass's problems, without their details
 }
 
 // memory is what one pass leaves to the next. Losing it only repeats or delays work.
@@ -105,6 +107,7 @@ func newSupervisor(ctx context.Context, o *Options, d definition.Definition, inv
 	s := &supervisor{o: o, definition: d, invalid: invalid}
 	s.memory = memory{configured: map[string]bool{}, setBack: map[string]string{}}
 	s.memory.written = map[plan.Group]plan.LastCopy{}
+	s.memory.inherited = map[string]map[string]string{}
 	s.ctx, s.cancel = context.WithCancel(ctx)
 	return s
 }

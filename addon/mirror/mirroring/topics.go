@@ -119,6 +119,7 @@ func (p *pass) createAll(ctx context.Context, names []string) {
 			p.memory.slowDue = 0 // copyConfigs says so
 		}
 		if p.check("topic "+name, atSource(err)) {
+			p.memory.inherited[name] = described[name].inherited
 			p.began("topic "+name, p.create(ctx, p.view.topics[name], configs))
 		}
 	}

@@ -3,7 +3,6 @@ package plan
 // Which topics a mirror has, and their configs.
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -104,9 +103,6 @@ func Copied(key string, isDefault bool) bool {
 	return copied && (always || !isDefault)
 }
 
-// CopiedKeys returns the topic configs that a mirror may copy.
-func CopiedKeys() []string { return slices.Sorted(maps.Keys(copiedConfigs)) }
-
 // KeepEverything returns the configs for a topic whose own the source does not show.
 func KeepEverything() map[string]string {
 	return map[string]string{"cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1"}
@@ -162,32 +158,4 @@ func Inherited(source, local map[string]string) map[string]string {
 	before := maps.Clone(local)
 	maps.DeleteFunc(before, func(key, value string) bool { return !Copied(key, false) || keepsMore(key, value, source[key]) })
 	return before
-}
-
-// Disinherited returns a copy's configs without the values that its source only inherits, where this cluster's
-// defaults are the same or keep more. Those lack a built-in retention.ms. The time stays unless mayDropTime.
-func Disinherited(local, inherited, defaults map[string]string, mayDropTime bool) map[string]string {
-	const timeKey = "retention.ms"
-	wanted := maps.Clone(local)
-	for key, value := range inherited {
-		here, known := defaults[key]
-		if key == timeKey {
-			here, known = cmp.Or(here, mirror.BuiltInRetentionMs), len(defaults) > 0 && mayDropTime
-		}
-		if known && local[key] == value && (here == value || keepsMore(key, here, value)) {
-			delete(wanted, key)
-		}
-	}
-	// The source describes a queuewire.KeepUnfinished that it only implies as inherited too.
-	switch implied := inherited[queuewire.KeepUnfinished] != "" || local[queuewire.KeepUnfinished] == ""; {
-	case inherited[timeKey] == "" || local[timeKey] != inherited[timeKey]: // somebody has chosen it
-	case wanted[timeKey] == "":
-		delete(wanted, mirror.FromWriteKey)
-		if implied {
-			delete(wanted, queuewire.KeepUnfinished)
-		}
-	case implied && wanted[timeKey] != "-1" && !mirror.PinsBuiltInRetention(wanted): // it must stay, but deletes no job
-		wanted[queuewire.KeepUnfinished] = "true"
-	}
-	return wanted
 }

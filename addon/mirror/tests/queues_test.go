@@ -3,6 +3,7 @@ package tests
 import (
 	"cmp"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -10,7 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/addon/doctor/health"
 	"sluice/addon/mirror/mirrors"
+	"sluice/broker/assembly/broker"
 	"sluice/client"
 	"sluice/client/queue"
 	"sluice/protocol/ext/mirror"
@@ -113,6 +116,7 @@ func TestMirror_AnInheritedTimeDeletesNoJobOfACopy(t *testing.T) {
 	t.Parallel()
 	runMirror(t, 1, func(l mirrorLink) {
 		l.source.Set(kmsg.ConfigResourceTypeBroker, "", "log.retention.ms", "86400000")
+		l.Set(kmsg.ConfigResourceTypeBroker, "", "log.retention.ms", "3600000") // so the stop keeps the source's
 		l.source.CreateQueue(queue.Spec{Name: "own", Partitions: 1})
 		l.source.CreateQueue(queue.Spec{Name: "jobs", Topic: "events", Partitions: 1})
 		l.source.CreateTopic("read-here", 1)
@@ -199,4 +203,71 @@ func TestMirror_ACopyKeepsTheJobsOfAQueueThatTheSourceLacks(t *testing.T) {
 			l.Equal(startAfterAWhile(), "2")
 		}, checksRetentionOften)
 	}
+}
+
+func TestMirror_AQueueThatTheSourceLacksKeepsItsJobsBeforeAGap(t *testing.T) {
+	t.Parallel()
+	runMirror(t, 1, func(l mirrorLink) {
+		l.source.CreateQueue(queue.Spec{Name: "q", Partitions: 1, DeleteOnAck: true})
+		sendEach(l.source, "q", "a", "b")
+		l.create(".*")
+		l.awaitCopy("q")
+		l.CreateQueue(queue.Spec{Name: "audit", Topic: "q", FromBeginning: true})
+		l.pause()
+		sendEach(l.source, "q", "missed", "c")
+		purgeBefore(l.source, "q", 3)
+		l.resume()
+		l.Pass(time.Minute)
+		l.Equal(l.awaitCopy("q").Notes, "[queue audit exists only here, and misses the jobs that the source deletes from topic q before they are copied]")
+		l.Take(l.Worker("audit", "q"), "a b c", kgo.AckAccept)
+		l.Pass(time.Minute)
+		l.Equal(l.SumOf(l.Admin.ListStartOffsets(l.Context(), "q")), "3")
+	})
+}
+
+func TestMirror_DeletesAQueueThatTheSourceHasDeletedWithoutItsTopic(t *testing.T) {
+	t.Parallel()
+	runMirror(t, 1, func(l mirrorLink) {
+		l.source.CreateTopic("events", 1)
+		l.source.CreateQueue(queue.Spec{Name: "own", Partitions: 1})
+		for _, name := range []string{"deleted", "unstarted"} {
+			l.source.CreateQueue(queue.Spec{Name: name, Topic: "events"})
+		}
+		l.create(".*")
+		l.Pass(20 * time.Second)
+		l.CreateQueue(queue.Spec{Name: "here", Topic: "events"})
+		l.Must(l.source.Queues.Delete(l.Context(), "deleted"))
+		l.Must(l.source.Queues.Delete(l.Context(), "own"))
+		l.Must(l.source.Queues.DeleteProgress(l.Context(), "unstarted"))
+		l.Pass(20 * time.Second)
+		listed, err := l.Admin.ListGroups(l.Context())
+		l.Must(err)
+		l.Equal(listed.Groups(), "[here own unstarted]")
+		l.switchOver(mirrors.Stop{Force: true})
+		l.CreateQueue(queue.Spec{Name: "deleted", Topic: "events"})
+	})
+}
+
+func TestMirror_TheDoctorNamesAQueueThatHoldsACopy(t *testing.T) {
+	t.Parallel()
+	runMirror(t, 1, func(l mirrorLink) {
+		findings := func() string {
+			l.Pass(2 * time.Minute)
+			b, err := health.ReadBroker(l.Context(), l.Kafka.Broker(1), 1, health.Reading{Configs: true})
+			l.Must(err)
+			return fmt.Sprint(health.Check(health.Cluster{Brokers: []health.Broker{b}}))
+		}
+		l.source.Set(kmsg.ConfigResourceTypeBroker, "", "log.retention.ms", "600000")
+		l.source.CreateQueue(queue.Spec{Name: "q", Partitions: 1})
+		l.source.Send("q", "a")
+		l.create(".*")
+		l.awaitCopy("q")
+		l.CreateQueue(queue.Spec{Name: "audit", Topic: "q", FromBeginning: true})
+		l.Must(l.source.Queues.Purge(l.Context(), "q"))
+		l.Pass(10 * time.Minute)
+		l.Contains(findings(), "1 expired record for queue audit, which has unfinished jobs in topic q a mirror copies the topic")
+		l.Must(l.Queues.Purge(l.Context(), "audit"))
+		l.Equal(strings.Contains(findings(), "queue-holds-records"), "false")
+		l.Equal(l.SumOf(l.Admin.ListStartOffsets(l.Context(), "q")), "1")
+	}, checksRetentionOften, func(source, _ *broker.Config) { source.Overrides["log.retention.check.interval.ms"] = "1000" })
 }

@@ -13,6 +13,7 @@ import (
 	"sluice/broker/brokertest"
 	"sluice/client"
 	"sluice/client/queue"
+	"sluice/protocol/ext/queuewire"
 )
 
 func backfill(c *brokertest.Cluster, topic string) {
@@ -27,6 +28,18 @@ func setRetention(c *brokertest.Cluster, topic string, ms *string) {
 		change.Op = kmsg.IncrementalAlterConfigOpDelete
 	}
 	c.Must(client.AlterConfigs(c.Context(), c.Kafka, kmsg.ConfigResourceTypeTopic, topic, change))
+}
+
+func ownConfigs(c *brokertest.Cluster, topic string) map[string]string {
+	described, err := c.Admin.DescribeTopicConfigs(c.Context(), topic)
+	c.Must(err)
+	configs := map[string]string{}
+	for _, config := range described[0].Configs {
+		if config.Source == kmsg.ConfigSourceDynamicTopicConfig {
+			configs[config.Key] = config.MaybeValue()
+		}
+	}
+	return configs
 }
 
 func checksRetentionOften(_, destination *broker.Config) {
@@ -106,21 +119,77 @@ func TestMirrorStop_LeavesNoValueThatTheSourceOnlyInherited(t *testing.T) {
 				l.create(".*")
 				l.awaitCopy("t", "chosen")
 				l.switchOver(mirrors.Stop{})
-				own := func(topic string) map[string]string {
-					described, err := l.Admin.DescribeTopicConfigs(l.Context(), topic)
-					l.Must(err)
-					configs := map[string]string{}
-					for _, c := range described[0].Configs {
-						if c.Source == kmsg.ConfigSourceDynamicTopicConfig {
-							configs[c.Key] = c.MaybeValue()
-						}
-					}
-					return configs
-				}
-				l.Equal(own("t"), test.want)
-				l.Equal(own("chosen"), "map[retention.ms:"+day+"]")
+				l.Equal(ownConfigs(l.Cluster, "t"), test.want)
+				l.Equal(ownConfigs(l.Cluster, "chosen"), "map[retention.ms:"+day+"]")
 			})
 		})
+	}
+}
+
+func TestMirrorStop_ByForceLeavesNoValueThatTheSourceOnlyInherited(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		there    []string
+		restarts bool
+		want     string
+	}{
+		"built in":             {nil, false, "map[]"},
+		"set":                  {[]string{"log.retention.hours", "log.retention.bytes"}, false, "map[]"},
+		"built in, restarted":  {nil, true, "map[cleanup.policy:delete retention.bytes:-1]"},
+		"set, after a restart": {[]string{"log.retention.hours", "log.retention.bytes"}, true, "map[cleanup.policy:delete retention.ms:360000000 sluice.retention.waits.for.queues:true]"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			runMirror(t, 1, func(l mirrorLink) {
+				l.source.CreateTopic("t", 1)
+				l.source.CreateQueue(queue.Spec{Name: "q", Topic: "t"})
+				l.source.CreateTopic("chosen", 1, "retention.ms=86400000", "retention.bytes=1000", "cleanup.policy=delete")
+				l.create("t|chosen")
+				l.awaitCopy("t", "chosen")
+				l.source.Stop()
+				if test.restarts {
+					l.Restart(1)
+				}
+				l.switchOver(mirrors.Stop{Force: true})
+				l.Equal(ownConfigs(l.Cluster, "t"), test.want)
+				l.Equal(ownConfigs(l.Cluster, "chosen"), "map[cleanup.policy:delete retention.bytes:1000 retention.ms:86400000]")
+			}, func(source, _ *broker.Config) {
+				for _, key := range test.there {
+					source.Overrides[key] = "100"
+				}
+			})
+		})
+	}
+}
+
+func TestMirrorRetention_AnInheritedSizeDeletesNoJobOfACopy(t *testing.T) {
+	t.Parallel()
+	for _, here := range []string{"-1", "0"} {
+		runMirror(t, 1, func(l mirrorLink) {
+			start := func(topic string) int64 {
+				l.Pass(time.Minute)
+				return l.SumOf(l.Admin.ListStartOffsets(l.Context(), topic))
+			}
+			l.source.CreateTopic("t", 1, "segment.ms=1000", "retention.ms=86400000")
+			l.source.CreateQueue(queue.Spec{Name: "q", Topic: "t"})
+			for _, job := range []string{"a", "b delay-ms=3600000", "c delay-ms=3600000"} {
+				l.source.Send("t", job)
+				l.Pass(2 * time.Second)
+			}
+			l.create("t")
+			l.Equal(start("t"), "0")
+			worker := l.source.Worker("q", "t")
+			l.source.Take(worker, "a", kgo.AckAccept)
+			worker.Close()
+			l.Pass(time.Minute)
+			l.Equal(start("t"), "1") // as on the source
+			l.switchOver(mirrors.Stop{Force: true})
+			l.Equal(start("t"), "1")
+			l.Counts("q", "delayed=2")
+			l.Equal(ownConfigs(l.Cluster, "t")[queuewire.KeepUnfinished], "")
+		}, func(source, destination *broker.Config) {
+			source.Overrides["log.retention.bytes"], destination.Overrides["log.retention.bytes"] = "1", here
+			source.Overrides["log.retention.check.interval.ms"] = "1000"
+		}, checksRetentionOften)
 	}
 }
 

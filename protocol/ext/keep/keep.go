@@ -30,8 +30,8 @@ type Rule struct {
 	WaitsForQueues   bool  // RetentionMs spares the records that a queue needs
 	SizeWaits        bool  // so does retention.bytes
 	FinishedMs       int64 // if positive, a further limit for the records that no queue needs
-	// AllNeeded is for a mirror's copy, which may not know the source's queues. It keeps an expired
-	// record until the source has deleted it.
+	// AllNeeded is for a mirror's copy, which may not know the source's queues. It keeps a record
+	// beyond its time or size until the source has deleted it.
 	AllNeeded bool
 }
 
@@ -89,6 +89,9 @@ func (r Rule) WithoutQueues() Rule {
 	}
 	return Rule{RetentionMs: r.RetentionMs, RetainsFromWrite: r.RetainsFromWrite}
 }
+
+// SizeRemoves reports whether a record goes that is beyond retention.bytes.
+func (r Rule) SizeRemoves(needed bool) bool { return !r.AllNeeded && !(needed && r.SizeWaits) }
 
 // JobsMs returns the age at which even an unfinished job goes, or -1.
 func (r Rule) JobsMs() int64 {

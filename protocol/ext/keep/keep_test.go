@@ -71,8 +71,11 @@ func TestCutsShort(t *testing.T) {
 }
 
 func TestRule_OnlyTheTopicsOwnSizeDeletesJobs(t *testing.T) {
-	for own, want := range map[string]bool{"": true, "retention.ms=1": true, "retention.bytes=1": false, "retention.bytes=1 waits=true": false, "waits=false": false} {
-		if got := Of(Topic{Configs: configs(own), Deletes: true}).SizeWaits; got != want {
+	for own, want := range map[string]bool{
+		"": true, "retention.ms=1": true, "retention.bytes=1": false, "retention.bytes=1 waits=true": false, "waits=false": false,
+		"retention.bytes=1 waits=true copy=m": true,
+	} {
+		if got := !Of(Topic{Configs: configs(own), Deletes: true}).SizeRemoves(true); got != want {
 			t.Errorf("%q: the size waits: %t", own, got)
 		}
 	}

@@ -19,7 +19,7 @@ func (v *View) RetainFrom() int64 {
 	}
 	surplus := v.surplusBytes(start)
 	for p := range v.expirable(start) {
-		fits := surplus < p.Bytes || v.Log.SizeWaits && p.EndOffset > v.NeededFrom
+		fits := surplus < p.Bytes || !v.Log.SizeRemoves(p.EndOffset > v.NeededFrom)
 		if p.EndOffset > v.HighWatermark || fits && !v.expired(p.NewestMs, p.WrittenMs, p.EndOffset) {
 			break
 		}
