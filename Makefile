@@ -64,7 +64,8 @@ export LONG_MODELS := ^Test(MirrorModel|MirrorMigrationModel|RecoverModel|Operat
 
 # These packages or their tests link add-ons. internal/lint checks that no other does.
 WITH_ADDONS := addon/... cmd/... examples/... packaging/... broker broker/manage broker/internal/sim client/queue/tests
-PACKAGES = $(filter-out $(addprefix $(shell go list -m)/,$(subst ...,%,$(WITH_ADDONS))),$(shell go list ./...))
+patterns = $(addprefix $(shell go list -m)/,$(subst ...,%,$(1)))
+PACKAGES = $(filter-out $(call patterns,$(WITH_ADDONS)),$(shell go list ./...))
 RUN := .
 # The linter vets the code, so the tests do not.
 .PHONY: test test-all
@@ -97,12 +98,12 @@ RACE_PACKAGES := ./...
 # The packages that import sync or context, and those whose tests start whole brokers.
 CONCURRENT = $(shell go list -f '{{.ImportPath}} {{join .Imports " "}}' ./... | awk '/ (sync|context)/ { print $$1 }')
 WITH_CLUSTERS = $(shell go list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... | awk '/broker\/brokertest/ { print $$1 }')
-# Whole brokers link every add-on, and are slow under the race detector. So CI checks the broker's own
-# concurrent packages, and a release also the other ones and the whole brokers of one package.
+# Whole brokers are slow under the race detector, and the add-ons would double its build. So CI checks the
+# broker's own concurrent packages, and a release also the other ones and the whole brokers of two packages.
 RACE_PLAIN = $(filter-out $(WITH_CLUSTERS),$(CONCURRENT))
-OUTSIDE_BROKER = $(addprefix $(shell go list -m)/,cmd/% examples/% addon/% broker/assembly% client%)
+OUTSIDE_BROKER = $(call patterns,$(WITH_ADDONS) broker/brokertest... client...)
 RACE_SHORT_PACKAGES = $(filter-out $(OUTSIDE_BROKER),$(RACE_PLAIN))
-RACE_REST_PACKAGES = $(filter $(OUTSIDE_BROKER),$(RACE_PLAIN)) ./broker/internal/tests
+RACE_REST_PACKAGES = $(filter $(OUTSIDE_BROKER),$(RACE_PLAIN)) ./broker/internal/tests ./addon/all/tests
 # Those tests' long tables of crashes and faulty disks are left to the part `race`.
 RACE_REST_SKIP := ^Test((SickDisk|CrashOfAll|LostReplica|Scrubber|AcceptedGap|PowerFailure|LeastPrivilege)_|DamageMatrix|FullDisk_CanBeFreed|Config_Extremes|Cluster_Restarts)
 # By default a race-enabled process sleeps for 1 s at exit, and the CLI tests start hundreds.

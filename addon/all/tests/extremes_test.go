@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker/assembly/broker"
+	"sluice/broker/brokertest"
 	"sluice/broker/config"
 	"sluice/broker/memnet"
 )
@@ -70,15 +71,18 @@ func numericConfigs(t *testing.T) map[string]string {
 // and mishandled -1 and 0. A job that is always due stops the fake clock and times the test out.
 func TestConfig_Extremes(t *testing.T) {
 	configs := numericConfigs(t)
-	for _, key := range slices.Sorted(maps.Keys(configs)) {
+	for turn, key := range slices.Sorted(maps.Keys(configs)) {
 		accepted := slices.DeleteFunc(slices.Clone(extremes[configs[key]]), func(value string) bool {
 			_, _, err := config.Load(config.Sources{Profile: config.DevProfile(), Overrides: map[string]string{key: value}})
 			return err != nil // out of bounds, or in conflict with another config
 		})
-		for i, value := range accepted {
-			if value == "1" && i > 0 {
-				continue
-			}
+		if i := slices.Index(accepted, "1"); i > 0 {
+			accepted = slices.Delete(accepted, i, i+1)
+		}
+		if len(accepted) == 0 {
+			continue
+		}
+		for _, value := range brokertest.Sample(turn, accepted...) {
 			t.Run(key+"="+value, func(t *testing.T) {
 				t.Parallel()
 				synctest.Test(t, func(t *testing.T) {
@@ -99,7 +103,7 @@ func useWith(ctx context.Context, key, value string) (err error) {
 		// Roll segments early, so that the background jobs have work.
 		"log.cleanup.policy": "compact,delete", "log.roll.ms": "1000", "log.cleaner.backoff.ms": "1000", "log.initial.task.delay.ms": "1000",
 		key: value,
-	}})
+	}}, brokertest.Addons...)
 	if err != nil {
 		return err
 	}

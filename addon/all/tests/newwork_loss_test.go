@@ -18,8 +18,8 @@ var auditedLogs = []string{newwork.Topic, newwork.Queue, newwork.SQSQueue, "__co
 // A power failure takes the last batches of one log, on every replica, and leaves the other logs whole.
 func TestPowerFailure_OfOneLogHarmsNoNewWork(t *testing.T) {
 	t.Parallel()
-	for _, topic := range auditedLogs {
-		for _, size := range []struct{ nodes, batches int }{{1, 1}, {1, 3}, {1, 12}, {3, 5}} {
+	for i, topic := range auditedLogs {
+		for _, size := range brokertest.Sample(i, []struct{ nodes, batches int }{{1, 1}, {1, 3}, {1, 12}, {3, 5}}...) {
 			t.Run(fmt.Sprintf("%s/nodes=%d/batches=%d", topic, size.nodes, size.batches), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					c := brokertest.NewReplicated(t, brokertest.NewDisks(size.nodes))

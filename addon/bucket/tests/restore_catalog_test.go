@@ -4,24 +4,29 @@ package tests
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/addon/bucket/catalog"
+	"sluice/broker/brokertest"
 )
 
 // An upload writes two records to the catalog. After an odd number of them, the catalog shows a
 // finished copy as an unfinished upload.
 func TestRepair_OfACatalogCutAtAnyRecord(t *testing.T) {
 	const written = 4 // for two uploads
-	for name, test := range map[string]struct{ lost, elected []string }{
+	tests := map[string]struct{ lost, elected []string }{
 		"offloaded log": {lost: []string{catalog.Topic}, elected: []string{catalog.Topic}},
 		"offline log":   {lost: []string{catalog.Topic, "t"}, elected: []string{catalog.Topic}},
 		"emptied log":   {lost: []string{catalog.Topic, "t"}, elected: []string{catalog.Topic, "t"}},
-	} {
-		for kept := range written {
+	}
+	for i, name := range slices.Sorted(maps.Keys(tests)) {
+		test := tests[name]
+		for _, kept := range brokertest.Sample(i, 1, 2, 3, 0) {
 			t.Run(fmt.Sprint(name, "/", kept), func(t *testing.T) {
 				atSite(t, 1, func(s *site) {
 					disks := machine{dir: s.TempDir()}

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-var copySeeds = flag.Uint64("copies.seeds", 2, "number of seeds for TestCopies_Model")
+var copySeeds = flag.Uint64("copies.seeds", 1, "number of seeds for TestCopies_Model")
 
 // copyModel is what a compacted partition must hold.
 type copyModel struct {

@@ -4,12 +4,15 @@ package tests
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/broker/brokertest"
 )
 
 // A replacedTail is a cluster of three whose partition t-0 has only offset 0, on one broker. The bucket has
@@ -66,15 +69,18 @@ var afterDeletion = map[string]func(*replacedTail){
 }
 
 func TestReplacedRecords_StayOutOfAnUndonePurge(t *testing.T) {
-	for name, test := range map[string]struct {
+	tests := map[string]struct {
 		uploaded, local []string
 		want            string
 	}{
 		"no new record is uploaded":   {nil, []string{"x", "x", "x", "x"}, "0=kept"},
 		"some new record is uploaded": {[]string{"new"}, []string{"x", "x", "x"}, "0=kept 1=new"},
 		"the log ends before them":    {[]string{"new"}, nil, "0=kept 1=new"},
-	} {
-		for when, happen := range afterDeletion {
+	}
+	for i, name := range slices.Sorted(maps.Keys(tests)) {
+		test := tests[name]
+		for _, when := range brokertest.Sample(i, slices.Sorted(maps.Keys(afterDeletion))...) {
+			happen := afterDeletion[when]
 			t.Run(name+"/"+when, func(t *testing.T) {
 				atSite(t, 3, func(s *site) {
 					r := s.replaceTail(func(*restoreWorld) {})

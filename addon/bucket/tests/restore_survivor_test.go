@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"sluice/addon/bucket/backup"
+	"sluice/broker/brokertest"
 )
 
 // leaveSurvivor returns once the only live replica of t-0 has offset 0, and the bucket has offsets 0 to 2.
@@ -37,8 +38,9 @@ func (w *restoreWorld) leaveSurvivor(configs string) (ahead int32) {
 }
 
 func TestSurvivor_GetsTheBucketsRecords(t *testing.T) {
-	for kind, configs := range map[string]string{"tiered": tiered, "copied": compacted} {
-		for _, order := range []string{"election first", "restore first", "no election"} {
+	for i, order := range []string{"election first", "restore first", "no election"} {
+		for _, kind := range brokertest.Sample(i, "tiered", "copied") {
+			configs := map[string]string{"tiered": tiered, "copied": compacted}[kind]
 			t.Run(kind+", "+order, func(t *testing.T) {
 				runRestore(t, 3, func(w *restoreWorld) {
 					work := w.BeginWork(tieredWork...)

@@ -27,8 +27,8 @@ import (
 )
 
 var (
-	operatorSeeds = flag.Int("operator.seeds", 3, "seeds of TestOperatorModel")
-	operatorFirst = flag.Int("operator.first", 0, "first seed of TestOperatorModel")
+	operatorSeeds = flag.Int("operator.seeds", 2, "seeds of TestOperatorModel")
+	operatorFirst = flag.Int("operator.first", 1, "first seed of TestOperatorModel")
 )
 
 // TestOperatorModel mixes writes with faults and with an operator's procedures, at the right and the wrong

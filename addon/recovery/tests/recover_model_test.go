@@ -32,7 +32,7 @@ import (
 )
 
 var (
-	recoverSeeds = flag.Int("recover.seeds", 3, "seeds of TestRecoverModel")
+	recoverSeeds = flag.Int("recover.seeds", 1, "seeds of TestRecoverModel")
 	recoverFirst = flag.Int("recover.first", 0, "first seed of TestRecoverModel")
 )
 

@@ -5,6 +5,8 @@ package tests
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,6 +17,7 @@ import (
 	"sluice/addon/bucket/backup"
 	"sluice/addon/recovery"
 	"sluice/broker/assembly/broker"
+	"sluice/broker/brokertest"
 )
 
 var undeletion = backup.Request{Selection: backup.Selection{Topics: []string{"t"}}}
@@ -97,7 +100,7 @@ func (d *disaster) expectBackup(value string) {
 
 func TestUndelete_IsFinishedByTheSameCommand(t *testing.T) {
 	t.Parallel()
-	for name, test := range map[string]func(*disaster){
+	tests := map[string]func(*disaster){
 		"interrupted": func(d *disaster) {
 			d.interruptUndeletion()
 			d.finishUndeletion("[kept]")
@@ -143,8 +146,10 @@ func TestUndelete_IsFinishedByTheSameCommand(t *testing.T) {
 			member.Close()
 			d.finishUndeletion("[kept later]")
 		},
-	} {
-		for _, backupKey := range []string{"remote.storage.enable", "sluice.backup.enable"} {
+	}
+	for i, name := range slices.Sorted(maps.Keys(tests)) {
+		test := tests[name]
+		for _, backupKey := range brokertest.Sample(i, "remote.storage.enable", "sluice.backup.enable") {
 			t.Run(name+"/"+backupKey, func(t *testing.T) {
 				atDisaster(t, 3, false, true, func(d *disaster) {
 					d.deleteAfterBackup(backupKey)

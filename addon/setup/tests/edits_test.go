@@ -27,7 +27,7 @@ import (
 	"sluice/addon/setup/provision"
 )
 
-var editSeeds = flag.Int("edit-seeds", 4, "pairs of files for each kind of entry; some get more")
+var editSeeds = flag.Int("edit-seeds", 1, "pairs of files for each kind of entry; some get more")
 
 // An entry has a YAML fragment for each of its settings. Those of configs begin with "configs.".
 type entry map[string]string

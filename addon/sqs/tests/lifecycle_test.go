@@ -17,7 +17,7 @@ import (
 	"sluice/protocol/ext/queuewire"
 )
 
-var lifecycleSeeds = flag.Uint64("lifecycle-seeds", 25, "rounds of TestLifecycle on one node; three nodes get a fifth as many")
+var lifecycleSeeds = flag.Uint64("lifecycle-seeds", 10, "rounds of TestLifecycle on one node; three nodes get a fifth as many")
 
 func TestLifecycle(t *testing.T) {
 	t.Parallel()

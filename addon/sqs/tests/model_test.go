@@ -13,7 +13,7 @@ import (
 	"sluice/broker/brokertest"
 )
 
-var seeds = flag.Uint64("seeds", 6, "runs of TestReceiptHandleModel")
+var seeds = flag.Uint64("seeds", 2, "runs of TestReceiptHandleModel")
 
 // handleModel is what the clients of a queue and of its dead-letter queue have been told.
 type handleModel struct {

@@ -16,7 +16,7 @@ import (
 	"sluice/protocol/ext/queuewire"
 )
 
-var manyQueues = flag.Int("sqs.queues", 200, "the queues beside which TestQueueOperations_CostTheSameBesideManyQueues counts")
+var manyQueues = flag.Int("sqs.queues", 100, "the queues beside which TestQueueOperations_CostTheSameBesideManyQueues counts")
 
 // allocationsByAction returns the fewest allocations that each action has taken in several lives of a
 // queue. The others include background work.

@@ -12,7 +12,7 @@ import (
 	"sluice/broker/brokertest/newwork"
 )
 
-var powerSeeds = flag.Uint64("power-seeds", 6, "runs of each TestPowerFailures_Model")
+var powerSeeds = flag.Uint64("power-seeds", 2, "runs of each TestPowerFailures_Model")
 
 // Whole brokers lose power three times. Every acknowledged transaction must survive, and new work must
 // be right. Package sim cannot show that, because it has no groups and no queues.

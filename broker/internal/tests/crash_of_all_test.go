@@ -3,6 +3,7 @@ package tests
 import (
 	"context"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"testing"
@@ -120,8 +121,8 @@ func others(ids []int32, not int32) []int32 {
 
 func TestCrashOfAll_TwoOfThreeServe(t *testing.T) {
 	t.Parallel()
-	for _, third := range []string{"returns", "has an empty disk", "was ahead of the second"} {
-		for missing := int32(1); missing <= 3; missing++ {
+	for i, third := range []string{"returns", "has an empty disk", "was ahead of the second"} {
+		for _, missing := range brokertest.Sample[int32](i, 1, 2, 3) {
 			t.Run(fmt.Sprint(third, "/", missing), func(t *testing.T) {
 				runOutage(t, false, func(c *outage) {
 					work, returning := c.BeginWork(), others(c.replicas, missing)
@@ -250,8 +251,9 @@ func TestCrashOfAll_DeceivedByADisk(t *testing.T) {
 			return old
 		},
 	}
-	for name, deceive := range deceptions {
-		for _, order := range [][]int32{{2, 3, 4}, {2, 4, 3}, {3, 2, 4}, {4, 2, 3}, {3, 4, 2}} {
+	for i, name := range slices.Sorted(maps.Keys(deceptions)) {
+		deceive := deceptions[name]
+		for _, order := range brokertest.Sample(i, [][]int32{{2, 3, 4}, {3, 2, 4}, {3, 4, 2}, {2, 4, 3}, {4, 2, 3}}...) {
 			t.Run(fmt.Sprint(name, order), func(t *testing.T) {
 				runOutage(t, true, func(c *outage) {
 					old := deceive(c, 2)

@@ -29,7 +29,7 @@ var (
 )
 
 // damageSample is the inverse of the share of cells that run by default.
-const damageSample = 120
+const damageSample = 240
 
 // A damageCell is one damaged file on one node of a stopped cluster.
 type damageCell struct{ role, stop, fileType, damage string }

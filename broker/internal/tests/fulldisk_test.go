@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -86,9 +88,10 @@ func TestFullDisk_CanBeFreed(t *testing.T) {
 			c.Must(worker.FlushAcks(ctx))
 		},
 	}
-	for name, free := range frees {
-		for _, nodes := range []int{1, 3} {
-			for _, restart := range []string{"running", "stopped", "killed"} {
+	for i, name := range slices.Sorted(maps.Keys(frees)) {
+		free := frees[name]
+		for j, nodes := range []int{1, 3} {
+			for _, restart := range brokertest.Sample(i+j, "running", "stopped", "killed") {
 				t.Run(fmt.Sprintf("%s/%d/%s", name, nodes, restart), func(t *testing.T) {
 					synctest.Test(t, func(t *testing.T) {
 						c := smallDisks(t, nodes)

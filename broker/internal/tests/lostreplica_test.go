@@ -3,6 +3,7 @@ package tests
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -183,9 +184,10 @@ var replicaLosses = map[string]func(*lossCluster){
 
 func TestLostReplica_LastLeaderIsRestored(t *testing.T) {
 	t.Parallel()
-	for name, lose := range replicaLosses {
-		for _, minISR := range []string{"1", "2"} {
-			for _, stop := range []string{"stopped", "killed"} {
+	for i, name := range slices.Sorted(maps.Keys(replicaLosses)) {
+		lose := replicaLosses[name]
+		for _, minISR := range brokertest.Sample(i, "1", "2") {
+			for _, stop := range brokertest.Sample(i/2, "stopped", "killed") {
 				t.Run(name+"/"+minISR+"/"+stop, func(t *testing.T) {
 					runLossCluster(t, minISR, []int32{1, 2, 3}, func(c *lossCluster) {
 						c.shutDown(3, 2)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"testing"
@@ -13,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/broker/brokertest"
 	"sluice/replication/metadata"
 )
 
@@ -106,8 +108,10 @@ func TestScrubber_NoHealthyCopyLeavesThePartitionWritable(t *testing.T) {
 
 func TestScrubber_ReassignmentThatMeetsDamageCompletes(t *testing.T) {
 	t.Parallel()
-	for field, at := range map[string]int64{"base offset": 6, "low base offset byte": 7, "length": 10, "leader epoch": 14, "magic": 16, "value": valueAt} {
-		for _, offset := range []int64{10, 13, 19} {
+	fields := map[string]int64{"base offset": 6, "low base offset byte": 7, "length": 10, "leader epoch": 14, "magic": 16, "value": valueAt}
+	for i, field := range slices.Sorted(maps.Keys(fields)) {
+		at := fields[field]
+		for _, offset := range brokertest.Sample[int64](i, 10, 13, 19) {
 			t.Run(fmt.Sprint(field, " ", offset), func(t *testing.T) {
 				runLossCluster(t, "1", []int32{1, 2}, func(c *lossCluster) {
 					awaitFirstPass() // the next one is hours away

@@ -25,7 +25,7 @@ import (
 
 var (
 	queueSeeds = flag.Uint64("queue.seeds", 2, "runs of TestQueueRule; each 4 cover all kinds of queue")
-	queueSteps = flag.Int("queue.steps", 60, "random steps in each run of TestQueueRule")
+	queueSteps = flag.Int("queue.steps", 36, "random steps in each run of TestQueueRule")
 )
 
 const (

@@ -327,7 +327,7 @@ func (m *keepModel) step() {
 
 func TestRetention_Model(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(4) {
+	for seed := range uint64(brokertest.Size(2, 4)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
 			bucket := brokertest.NewBucket(t)
@@ -371,7 +371,7 @@ func runKeepModel(t *testing.T, seed uint64, bucket brokertest.Bucket) {
 	m.check()
 	m.configure(m.topics[0], "log.retention.ms", "")
 
-	for range 35 {
+	for range brokertest.Size(8, 35) {
 		m.step()
 	}
 

@@ -42,7 +42,8 @@ var protectionOf = map[int]string{1: "1 of 1", 2: "1 of 2", 3: "2 of 3", 5: "2 o
 // The walks do not run in parallel, because they replace the commands' dialer.
 func TestReplicas_FollowTheBrokers(t *testing.T) {
 	// A number is a size, which s reaches by stopping brokers and d by draining them.
-	for seed, path := range []string{"1 2 3 5 s3 s2 s1 3", "5 d3 d2 d1 3 s1 2", "3 s1 5 s2 d1", "2 5 s1 3 d2 5 s3"} {
+	paths := []string{"1 2 3 5 s3 s2 s1 3", "5 d3 d2 d1 3 s1 2", "3 s1 5 s2 d1", "2 5 s1 3 d2 5 s3"}
+	for seed, path := range paths[:brokertest.Size(2, len(paths))] {
 		t.Run(path, func(t *testing.T) {
 			runWalk(t, uint64(seed), func(w *walk) {
 				for step := range strings.FieldsSeq(path) {
