@@ -19,7 +19,7 @@ export CGO_ENABLED := 0
 MAKEFLAGS += --no-print-directory
 # The compiler, the linker, the linter and the unit tests trade memory for time. The parts do not, because
 # the brokers that they start must collect garbage as a user's do.
-build dist test fuzz lint race-build release-binary bin/golangci-lint: export GOGC ?= 400
+build dist test test-outside-broker test-simulations fuzz lint race-build release-binary bin/golangci-lint: export GOGC ?= 400
 
 # The last release, whose documented behaviour and data every later revision must support, and those before it.
 export RELEASE := $(lastword $(RELEASE_COMMITS))
@@ -65,17 +65,31 @@ export LONG_MODELS := ^Test(MirrorModel|MirrorMigrationModel|RecoverModel|Operat
 # These packages or their tests link add-ons. internal/lint checks that no other does.
 WITH_ADDONS := addon/... cmd/... examples/... packaging/... broker broker/manage broker/internal/sim client/queue/tests
 patterns = $(addprefix $(shell go list -m)/,$(subst ...,%,$(1)))
-PACKAGES = $(filter-out $(call patterns,$(WITH_ADDONS)),$(shell go list ./...))
-RUN := .
+OUTSIDE_BROKER = $(call patterns,$(WITH_ADDONS) client...)
+BROKER_PACKAGES = $(filter-out $(OUTSIDE_BROKER),$(shell go list ./...))
+
+# The broker's longest models and tables of faults. `make test` leaves them to `make test-all`, unless it gets PACKAGES or RUN.
+SIMULATED_FAULTS := (AcceptedGap|CrashOfAll|LostReplica|Scrubber|SickDisk|SilentWorkers)_|DamageMatrix|FullDisk_CanBeFreed|Clean_CrashAnywhere
+SIMULATIONS := Test($(SIMULATED_FAULTS)|(Consumer_|PowerFailures_|Queue|Streams_)Model|LookAhead_)
+simulation_files = $(shell grep -rlE --include '*_test.go' '^func $(SIMULATIONS)' broker internal protocol replication storage)
+SIMULATION_PACKAGES = $(filter $(call patterns,$(patsubst %/,%,$(dir $(simulation_files)))),$(BROKER_PACKAGES))
+
 # The linter vets the code, so the tests do not.
-.PHONY: test test-all
+PACKAGES :=
+RUN := .
+.PHONY: test test-all test-outside-broker test-simulations
 test: ## check formatting and run the broker's tests, or those of PACKAGES that match RUN
 	@unformatted=$$("$$(go env GOROOT)/bin/gofmt" -l cmd addon broker client protocol storage replication internal compat-tests tools) && \
 	  [ -z "$$unformatted" ] || { echo "gofmt these: $$unformatted"; exit 1; }
-	@go test -vet=off -run '$(RUN)' -skip '$(LONG_MODELS)' $(PACKAGES)
+	@go test -vet=off -run '$(RUN)' -skip '$(LONG_MODELS)$(if $(PACKAGES)$(filter-out .,$(RUN)),,|^$(SIMULATIONS))' $(or $(PACKAGES),$(BROKER_PACKAGES))
 
-test-all: ## also run the tests of the add-ons and the commands, and the simulations
-	@$(MAKE) test PACKAGES=./...
+test-all: test test-outside-broker test-simulations ## also test the add-ons, the clients and the commands, and run the simulations
+
+test-outside-broker:
+	@go test -vet=off -skip '$(LONG_MODELS)' $(filter $(OUTSIDE_BROKER),$(shell go list ./...))
+
+test-simulations:
+	@go test -vet=off -run '^$(SIMULATIONS)' $(SIMULATION_PACKAGES)
 
 .PHONY: test-addon
 test-addon: ## run the unit tests of one add-on and of its commands, as in ADDON=mirror
@@ -101,7 +115,6 @@ WITH_CLUSTERS = $(shell go list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImp
 # Whole brokers are slow under the race detector, and the add-ons would double its build. So CI checks the
 # broker's own concurrent packages, and a release also the other ones and the whole brokers of two packages.
 RACE_PLAIN = $(filter-out $(WITH_CLUSTERS),$(CONCURRENT))
-OUTSIDE_BROKER = $(call patterns,$(WITH_ADDONS) broker/brokertest... client...)
 RACE_SHORT_PACKAGES = $(filter-out $(OUTSIDE_BROKER),$(RACE_PLAIN))
 RACE_REST_PACKAGES = $(filter $(OUTSIDE_BROKER),$(RACE_PLAIN)) ./broker/internal/tests ./addon/all/tests
 # Those tests' long tables of crashes and faulty disks are left to the part `race`.
