@@ -46,6 +46,7 @@ func TestCheck(t *testing.T) {
 		"[store-fenced restore-unconfirmed]":    {HasController: true, Brokers: []Broker{{Configs: map[string]string{tieredFenced: "x", tieredUnconfirmed: "true"}}, {Configs: map[string]string{tieredFenced: "x"}}}},
 		"[store-lost-objects backup-failing]":   {HasController: true, Brokers: []Broker{{Configs: map[string]string{tieredLost: "x", backupError: "x"}}, {}}},
 		"[upload-stalled]":                      {HasController: true, Brokers: []Broker{{Configs: map[string]string{tieredStalledMs: "599999"}}, {Configs: map[string]string{tieredStalledMs: "600000"}}}},
+		"[queue-worker-disconnected]":           {HasController: true, Brokers: []Broker{{Configs: map[string]string{queueFailures: `{"disconnection":1}`}}}},
 		"[queue-failing queue-failing]":         {HasController: true, Brokers: []Broker{{Configs: map[string]string{queueFailures: `{"scan":1,"save":2}`}}, {}}},
 		"[no-leader out-of-sync single-replica drain-unfinished]": {HasController: true, Topics: []kmsg.MetadataResponseTopic{offsets}, Brokers: []Broker{
 			{ID: 1, Directories: []Directory{cordoned}}, {ID: 2, Directories: []Directory{cordoned}}, {ID: 3, Directories: []Directory{cordoned, {FreeBytes: -1}}},
