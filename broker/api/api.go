@@ -27,7 +27,6 @@ import (
 	"sluice/broker/api/produce"
 	"sluice/broker/backend"
 	"sluice/broker/config"
-	"sluice/broker/cutoff"
 	"sluice/broker/delayed"
 	"sluice/broker/fetchsession"
 	"sluice/broker/metrics/telemetry"
@@ -79,9 +78,6 @@ type Deps struct {
 	// DisconnectGraceMs is sluice.group.disconnect.grace.ms.
 	DisconnectGraceMs int64
 
-	// Contact tells whether the broker is cut off from the other nodes. It may be nil.
-	Contact *cutoff.Watch
-
 	// Cleared belongs to the test controls. It may be nil.
 	Cleared *cleared.Set
 
@@ -93,8 +89,7 @@ type Deps struct {
 	// Telemetry takes the metrics that clients push. If nil, New creates one.
 	Telemetry *telemetry.Service
 
-	// Pulse serves noderpc.Pulse, and must not block. It is nil on a broker's listeners, and if fast
-	// failover is off.
+	// Pulse serves noderpc.Pulse, and must not block. It is nil if fast failover is off.
 	Pulse func(payload []byte) ([]byte, error)
 
 	// AppendedAt follows each noderpc.AppendAt that has been committed or has timed out. It must not block.

@@ -10,7 +10,6 @@ import (
 	"sluice/broker/api/fetch"
 	"sluice/broker/api/produce"
 	"sluice/broker/backend"
-	"sluice/broker/cutoff"
 	"sluice/broker/share"
 	"sluice/broker/testhook/cleared"
 	"sluice/internal/memory"
@@ -20,7 +19,7 @@ import (
 func (h *Handlers) newProduceHandler() *produce.Handler {
 	return &produce.Handler{
 		Image: h.currentImage, TopicConfig: h.TopicConfig, TopicLabel: h.TopicLabel, Traffic: h.Traffic,
-		Replicas: h.Replicas, Waiting: h.Waiting, WaitingMemory: h.poolOrUnlimited(memory.WaitingProduces), Contact: h.contactOrIdle(),
+		Replicas: h.Replicas, Waiting: h.Waiting, WaitingMemory: h.poolOrUnlimited(memory.WaitingProduces),
 		ProducerChecks: h.ProducerChecks, OffsetChecks: h.OffsetChecks, Transactions: h.txns, Queues: &h.queues,
 		QueueTopics:     queueTopics{h.Shares},
 		SchemaValidator: cmp.Or(h.SchemaValidator, backend.NewSchemaValidator(backend.NoSchemas{})),
@@ -31,7 +30,7 @@ func (h *Handlers) newFetchHandler() *fetch.Handler {
 	return &fetch.Handler{
 		NodeID: h.NodeID, Log: h.Log, NowMs: h.NowMs, Config: h.Config, Image: h.currentImage, TopicLabel: h.TopicLabel, Traffic: h.Traffic,
 		Stopping: h.Stopping, Replicas: h.Replicas, Waiting: h.Waiting, WaitingMemory: h.poolOrUnlimited(memory.WaitingFetches),
-		Sessions: h.Sessions, OffsetChecks: h.OffsetChecks, Contact: h.contactOrIdle(), Cleared: cmp.Or(h.Cleared, new(cleared.Set)),
+		Sessions: h.Sessions, OffsetChecks: h.OffsetChecks, Cleared: cmp.Or(h.Cleared, new(cleared.Set)),
 	}
 }
 
@@ -39,11 +38,6 @@ func (h *Handlers) currentImage() *metadata.Image { return h.Controller.Image() 
 
 func (h *Handlers) poolOrUnlimited(s memory.Share) *memory.Pool {
 	return cmp.Or(h.Memory.Pool(s), memory.NewPool(math.MaxInt64))
-}
-
-// contactOrIdle returns the node's Watch, or else an unstarted one, which never reports a lost connection.
-func (h *Handlers) contactOrIdle() *cutoff.Watch {
-	return cmp.Or(h.Contact, cutoff.New(cutoff.Options{}))
 }
 
 // queueTopics has no queues if the leader is nil.

@@ -85,6 +85,9 @@ func (s *Separate) ConfigOnMachine(id int32) broker.Config {
 	config, route := s.Config(id), s.Route
 	config.Hooks.Route = func(dial ssl.Dialer) ssl.Dialer {
 		dial = s.links.Dialer(id, dial)
+		if s.firewall != nil {
+			dial = s.firewall.dialer(id, dial)
+		}
 		if route != nil {
 			return route(dial)
 		}
@@ -247,9 +250,6 @@ const noNode = -1
 // SetIsolated cuts a node off from the other nodes and from Kafka clients, or connects it again. Unlike
 // the test control, the isolation outlasts the node, and applies while it starts.
 func (s *Separate) SetIsolated(id int32, isolated bool) { s.links.SetIsolated(id, isolated) }
-
-// SetLinkBroken cuts or restores only the connections between two nodes.
-func (s *Separate) SetLinkBroken(a, b int32, broken bool) { s.links.SetBroken(a, b, broken) }
 
 // Isolated reports whether a node is cut off.
 func (s *Separate) Isolated(id int32) bool { return s.links.Isolated(id) }

@@ -50,9 +50,10 @@ type Separate struct {
 	// Patience is how long Halt and Crash let each node try to hand over its leadership.
 	Patience time.Duration
 
-	firstID int32
-	runs    []run
-	links   *links.Network
+	firstID  int32
+	runs     []run
+	links    *links.Network
+	firewall *firewall // nil before UseFirewall
 }
 
 // NewSeparate configures a node for each role, in memory. It starts none. The ids begin at 0, so each

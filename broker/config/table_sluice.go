@@ -56,7 +56,7 @@ var sluiceRows = []Row{
 	{Name: "sluice.ephemeral.max.bytes", Type: Long, NoDefault: true, Valid: AtLeast(4 << 20), Internal: true,
 		Doc: "The bytes that an in-memory node (--ephemeral) stores before it behaves like a full disk; if unset, a quarter of the available memory."},
 	{Name: failoverTimeoutKey, Type: Int, NoDefault: true, Valid: Between(0, 3600000), Internal: true,
-		Doc: "Milliseconds after which a broker that is silent towards a majority of the voters is fenced, and after which one whose disk completes no write hands over its partitions. A follower that holds up writes and sends no fetch for this time plus replica.fetch.wait.max.ms leaves the ISR. 0 turns all three off. If unset, 2000, or 0 if broker.session.timeout.ms is set."},
+		Doc: "Milliseconds after which a broker that another does not reach is fenced, and after which one whose disk completes no write hands over its partitions. 0 turns both off. If unset, 2000, or 0 if broker.session.timeout.ms is set."},
 	{Name: "sluice.producer.state.max.bytes", Type: Long, Default: "268435456", Valid: AtLeast(1000), Internal: true,
 		Doc: "The memory for the state of idempotent producers, at 200 bytes for each producer and partition. If unset, a sixteenth of the node's memory."},
 	{Name: syncKey, Type: Boolean, Default: "true", Update: ClusterWide, Internal: true,

@@ -48,6 +48,7 @@ func (n *Node) newFetchers() *fetcher.Set {
 		Address:     n.brokerAddress,
 		Dial: func(clientID string) fetcher.Client {
 			client := followerClient{transport.New(n.fetchOptions(clientID)), n}
+			n.peerClients.add(client.Client, true)
 			if wrap := n.options.Test.WrapFetcher; wrap != nil {
 				return wrap(client)
 			}
@@ -65,6 +66,11 @@ func (n *Node) newFetchers() *fetcher.Set {
 type followerClient struct {
 	*transport.Client
 	node *Node
+}
+
+func (c followerClient) Close() error {
+	c.node.peerClients.remove(c.Client)
+	return c.Client.Close()
 }
 
 func (c followerClient) Request(ctx context.Context, to transport.Node, request kmsg.Request) (kmsg.Response, error) {

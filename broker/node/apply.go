@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"sluice/broker/delayed"
@@ -31,8 +32,11 @@ func (n *Node) apply(d *metadata.Delta) {
 	if n.role == nil {
 		return
 	}
-	if brokerChanged {
-		n.registration.HeartbeatNow() // cordoned.log.dirs may have changed
+	if brokerChanged || slices.Contains(d.BrokersChanged, n.nodeID()) {
+		n.registration.HeartbeatNow() // cordoned.log.dirs may have changed, or the broker has been fenced
+	}
+	if len(d.BrokersChanged) > 0 && n.pulses != nil {
+		n.pulses.Hurry() // a broker that was alone has no timer
 	}
 	n.countReplicasLocked(d)
 	n.producerChecks.Apply(d)

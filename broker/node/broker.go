@@ -13,7 +13,6 @@ import (
 	"sluice/broker/api"
 	"sluice/broker/api/autocreate"
 	"sluice/broker/api/refusal"
-	"sluice/broker/cutoff"
 	"sluice/broker/delayed"
 	"sluice/broker/fetchsession"
 	"sluice/broker/metrics/telemetry"
@@ -46,7 +45,6 @@ import (
 type role struct {
 	clients        listenerGroup
 	gate           *listener.Gate // of the client listeners
-	contact        *cutoff.Watch  // nil if fast failover is off
 	registration   *lifecycle.Broker
 	replicas       *replica.Set
 	fetchers       *fetcher.Set
@@ -77,7 +75,6 @@ type role struct {
 // background the goroutines that it leaves running.
 func (n *Node) openBroker(ctx, background context.Context, quorum inspect.Quorum) error {
 	n.waiting = delayed.NewWithClock(n.clock)
-	n.watchContact(background)
 	n.refusals = refusal.NewLog(n.log, n.clock)
 	n.openPartitions()
 	n.openState()
@@ -90,6 +87,7 @@ func (n *Node) openBroker(ctx, background context.Context, quorum inspect.Quorum
 	if err := n.registration.Register(ctx, n.static, endpoints, n.clusterID, n.replicas.LastRun(), cryptorand.Reader); err != nil {
 		return err
 	}
+	n.hasRegistered.Store(true)
 	for _, a := range n.addons {
 		if a.Registered != nil {
 			a.Registered(ctx)
@@ -195,7 +193,6 @@ func (n *Node) newScrubber() *replica.Scrubber {
 // group coordinator, and the transaction coordinator needs the marker writer and producer IDs.
 func (n *Node) openCoordinators() {
 	node := coordhost.Node{Settings: n.settings, Replicas: n.replicas, Image: n.controller.Image, Clock: n.expiryClock(), Log: n.log, Memory: n.memory, Dev: n.options.Dev}
-	node.Contact = n.contact
 	forGroups := node
 	forGroups.LostEpochEnd = n.lostEpochs.End
 	forGroups.Peers = n.newPeers("idle-offsets")
@@ -229,7 +226,7 @@ func (n *Node) openShares(node coordhost.Node) {
 	state := &persister.Client{Image: node.Image, Brokers: n.newBrokers("share-state"), CreateTopic: n.topicCreator().CreateInternal, Clock: n.clock}
 	n.shares = share.NewLeader(share.Options{
 		NodeID: n.nodeID(), Config: n.settings.Broker, Image: node.Image, Retention: n.settings.Retention, Replicas: replicaTable{n.replicas},
-		Waiting: n.waiting, State: state, Brokers: n.newBrokers("dead-letters"), Controller: n.channel,
+		Waiting: n.waiting, State: state, Brokers: n.newBrokers(deadLetters), Controller: n.channel,
 		Clock: node.Clock, LogTime: n.options.Test.LogTime, Cleared: n.options.Test.Cleared, Log: n.log,
 	})
 	n.shares.UseMemory(n.memory)
@@ -267,7 +264,9 @@ func (n *Node) serveClients() error {
 	deps.Peers = n.newPeers("transaction-partitions")
 	deps.Replicas, deps.ProducerChecks, deps.OffsetChecks = replicaTable{n.replicas}, n.producerChecks, n.offsetChecks
 	deps.Waiting = n.waiting
-	deps.Contact = n.contact
+	if n.pulses != nil {
+		deps.Pulse = n.pulses.ServeBroker
+	}
 	deps.Sessions = fetchsession.New(n.static.MaxIncrementalFetchSessionCacheSlots, rand.Int32)
 	if !n.static.IsSet("max.incremental.fetch.session.cache.slots") {
 		deps.Sessions.Grow()

@@ -10,8 +10,6 @@ import (
 	"slices"
 	"time"
 
-	"go.uber.org/zap"
-
 	"sluice/broker/config"
 	"sluice/broker/node/datadir"
 	"sluice/broker/node/diskwatch"
@@ -86,7 +84,7 @@ func (n *Node) watchedCluster() (c diskwatch.Cluster) {
 	}
 	if n.hasStarted.Load() && n.role != nil {
 		c.Image = n.controller.Image()
-		c.MinInSync = func(topic string) int { return n.settings.ReplicaTopic(topic).MinInSyncReplicas }
+		c.MinInSync = n.minInSync
 		if since := n.applyingSince.Load(); since != nil {
 			c.ApplyingMs = time.Since(*since).Milliseconds()
 		}
@@ -94,56 +92,16 @@ func (n *Node) watchedCluster() (c diskwatch.Cluster) {
 	return c
 }
 
-// actOnDisks must not wait for a disk, nor for the log, which may be on one.
 func (n *Node) actOnDisks(d diskwatch.Decision, troubled bool) {
-	n.acting.Lock()
-	defer n.acting.Unlock()
-	if n.acting.ended {
-		return
-	}
-	if d.Resign {
-		n.controller.StepDown()
-	}
-	if n.hasStarted.Load() && n.role != nil {
-		n.takeStanceLocked(d.Stance)
-	}
-	if troubled && !n.acting.shut && n.pulses != nil {
+	n.changeStanding(func(s *standing) {
+		if d.Resign {
+			n.controller.StepDown()
+		}
+		s.disks = d.Stance
+	})
+	if troubled && n.pulses != nil && !n.currentStanding().shut {
 		n.pulses.Hurry() // the replies tell of the other disks, and of a new controller
 	}
-}
-
-// takeStanceLocked turns clients away only once the controller has fenced the broker, so that they find
-// the new leaders. It admits them before it asks to be unfenced, or the controller would find the
-// listeners closed and fence it again.
-//
-// A fenced broker whose metadata log has stalled still believes that it leads. It could neither fail the
-// requests that wait for the disk, nor name the new leaders. So it ends all connections.
-func (n *Node) takeStanceLocked(stance diskwatch.Stance) {
-	n.replicas.SetYielding(stance == diskwatch.Yield)
-	switch leaves := stance == diskwatch.Leave; {
-	case leaves && !n.acting.shut && !n.registration.Unfenced():
-		n.acting.shut = true
-		n.gate.Shut()
-		n.clients.server.CloseConnections("the broker has handed over its partitions")
-	case !leaves && n.acting.shut:
-		if err := n.gate.Open(); err != nil {
-			if !n.acting.portTaken {
-				go n.log.Error("cannot listen again after the disk has recovered; staying fenced and retrying", zap.Error(err))
-			}
-			n.acting.portTaken = true
-			n.timed.Begun().Notify() // or idle disks would bring no further tick
-			return
-		}
-		n.acting.shut, n.acting.portTaken = false, false
-	}
-	n.registration.WantFence(stance == diskwatch.Leave)
-}
-
-// stopActing precedes the closing of what actOnDisks uses.
-func (n *Node) stopActing() {
-	n.acting.Lock()
-	defer n.acting.Unlock()
-	n.acting.ended = true
 }
 
 // leftForDisk returns the reason if the broker has had itself fenced, or is about to.

@@ -32,7 +32,7 @@ func TestDisconnectFenced(t *testing.T) {
 			}})
 			defer client.Close()
 			var clients peerClients
-			clients.add(client)
+			clients.add(client, true)
 			failed := make(chan error, 1)
 			go func() {
 				_, err := client.Request(t.Context(), transport.Node{ID: 2}, kmsg.NewPtrWriteTxnMarkersRequest())

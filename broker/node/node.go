@@ -83,10 +83,11 @@ type Node struct {
 	peers        listenerGroup  // controller listeners; server is nil if there are none
 	*role                       // nil on a controller-only node
 
-	ready      atomic.Bool                     // set once the node is open, before prepare; cleared by StopServing and by a fatal error
-	hasStarted atomic.Bool                     // set with ready, and never cleared
-	diverged   atomic.Bool                     // the metadata log has stopped, because the leader has another history
-	opening    atomic.Pointer[replica.Opening] // progress of log recovery; nil before it begins
+	ready         atomic.Bool                     // set once the node is open, before prepare; cleared by StopServing and by a fatal error
+	hasStarted    atomic.Bool                     // set with ready, and never cleared
+	hasRegistered atomic.Bool                     // the broker has its epoch
+	diverged      atomic.Bool                     // the metadata log has stopped, because the leader has another history
+	opening       atomic.Pointer[replica.Opening] // progress of log recovery; nil before it begins
 
 	reports      report.Table
 	isOpen       atomic.Bool // every component that a report reads exists; set before clients are served
@@ -105,11 +106,10 @@ type Node struct {
 	servingStopped sync.Once
 	closed         sync.Once
 
-	acting struct { // on the decisions about the disks
+	acting struct {
 		sync.Mutex
-		shut      bool // the client listeners refuse connections
-		portTaken bool // the last attempt to listen again has failed
-		ended     bool // set when the node begins to close
+		standing standing
+		ended    bool // set when the node begins to close
 	}
 
 	applied struct { // the last applied metadata
@@ -154,6 +154,9 @@ func (n *Node) Start(ctx context.Context, addons ...addon.Parts) error {
 	}
 	n.hasStarted.Store(true)
 	n.ready.Store(true) // the local clients of the next step reach only a broker that is serving
+	if n.pulses != nil {
+		n.pulses.Hurry() // they say that the broker listens
+	}
 	if err := n.prepare(ctx); err != nil {
 		return errors.Join(err, n.StopServing(ctx, false), n.close())
 	}

@@ -144,7 +144,7 @@ func (n *Node) openQuorum(ctx, background context.Context, metadataDir string) e
 		node, deps := n.sharedDeps()
 		node.Kind, deps.Quorum = pipeline.ControllerListener, clusterController{n.controller}
 		if pulses != nil {
-			deps.Pulse = pulses.Serve
+			deps.Pulse = pulses.ServeController
 		}
 		handlers = api.New(node, deps)
 		n.channel.Local = handlers.Call
@@ -156,7 +156,7 @@ func (n *Node) openQuorum(ctx, background context.Context, metadataDir string) e
 	})
 	n.startServices(n.nodeServices(datadir.Presence{FS: n.fs, Dirs: n.dirs, MetadataDir: metadataDir, MetadataID: directory}))
 	if pulses != nil {
-		n.running.Go(func() { pulses.Run(background, n.controller) })
+		n.running.Go(func() { pulses.Run(background) })
 	}
 	if n.peers.server != nil {
 		n.peers.handlers.Handlers = handlers

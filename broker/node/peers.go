@@ -14,7 +14,7 @@ import (
 )
 
 // peerClientID returns the client ID of this node's connections for one use. Other nodes recognize
-// a node by this form, and reserve request memory for the uses that begin with "transaction-".
+// a node by this form, and reserve request memory for "pulses" and the uses that begin with "transaction-".
 func (n *Node) peerClientID(use string) string {
 	return fmt.Sprintf("broker-%d-%s", n.static.NodeID, use)
 }
@@ -29,10 +29,13 @@ type peers struct {
 
 var _ backend.Peers = peers{}
 
+// deadLetters is the one use whose requests append records.
+const deadLetters = "dead-letters"
+
 func (n *Node) newPeers(use string) peers {
 	client := transport.New(n.transportOptions(n.peerClientID(use), n.static.InterBrokerListenerName))
 	n.closers = append(n.closers, client.Close)
-	n.peerClients.add(client)
+	n.peerClients.add(client, use != deadLetters)
 	return peers{client: client, address: n.brokerAddress, prove: n.prove}
 }
 

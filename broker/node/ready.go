@@ -34,7 +34,7 @@ func (n *Node) Ready() error {
 	return nil
 }
 
-// Serving returns nil while the node is started and unfenced.
+// Serving returns nil while the node is started, unfenced and not cut off.
 func (n *Node) Serving() error {
 	switch failure := n.options.Failure.Err(); {
 	case failure != nil:
@@ -50,10 +50,15 @@ func (n *Node) Serving() error {
 	if err := n.leftForDisk(); err != nil {
 		return err
 	}
-	if !n.registration.Unfenced() {
-		return errors.New("the broker is fenced")
+	switch s := n.currentStanding(); {
+	case s.stale != nil:
+		return s.stale
+	case n.registration.Unfenced():
+		return nil
+	case s.verdict.Reason != "":
+		return errors.New("the broker is fenced: " + s.verdict.Reason)
 	}
-	return nil
+	return errors.New("the broker is fenced")
 }
 
 // Running reports whether the node has started and has neither begun to stop nor failed.

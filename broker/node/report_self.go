@@ -21,7 +21,7 @@ func (n *Node) reportSelf() *report.Node {
 	self.Producers = n.producerReport()
 	self.SkippedConfigs = n.lastSkipped.since(image.Offset(), func() *report.SkippedConfigs { return inspect.SkippedConfigs(n.static, image) })
 	self.Backup = n.lastBackup.since(image.Offset(), n.reportBackup)
-	self.NowMs = n.clock.NowMs()
+	self.NowMs, self.BrokenLinks = n.clock.NowMs(), n.brokenLinks()
 	return &self
 }
 
@@ -38,7 +38,7 @@ func (n *Node) reportBackup() *report.Backup {
 // reports itself.
 func (n *Node) serveHealth(context.Context, []byte) ([]byte, error) {
 	self := n.lastReport.since(n.controller.Image().Offset(), n.inspectSelf)
-	self.NowMs = n.clock.NowMs()
+	self.NowMs, self.BrokenLinks = n.clock.NowMs(), n.brokenLinks()
 	return json.Marshal(self)
 }
 

@@ -67,7 +67,8 @@ func (c *Conn) budgetFor(head []byte, frameLength int) *budget {
 // replicates reports whether a frame is from a follower, or from a broker that verifies or ends a
 // transaction. Offset commits and transactional batches keep their frames until such requests are
 // served, so in one budget each kind could wait for the other. For the same reason, a request of this
-// class must release its frame before it waits.
+// class must release its frame before it waits. A pulse belongs here too, or busy clients could get a
+// broker fenced.
 //
 // The client ID proves nothing. It selects a smaller budget, in which one user cannot crowd out another.
 func replicates(head []byte) bool {
@@ -76,5 +77,5 @@ func replicates(head []byte) bool {
 		return false
 	}
 	use := bytes.TrimLeft(rest, "0123456789")
-	return bytes.HasPrefix(use, []byte("-fetcher-")) || bytes.HasPrefix(use, []byte("-transaction-"))
+	return bytes.HasPrefix(use, []byte("-fetcher-")) || bytes.HasPrefix(use, []byte("-transaction-")) || bytes.HasPrefix(use, []byte("-pulses"))
 }

@@ -87,7 +87,6 @@ type queue struct {
 	held        bool      // no writer starts; the joint work is completing responses, for the reader's next flush
 	closed      bool      // no further request is queued
 	sentAt      time.Time // of the last write, or of the accept
-	sent        int64     // the responses that have been written
 
 	pending atomic.Int32 // requests in stateWaiting; changed under the lock
 }

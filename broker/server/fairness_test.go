@@ -89,7 +89,7 @@ func TestBudget_OversizedFrameSkipsTheBacklog(t *testing.T) {
 // Commits and unverified transactional batches keep their frames until the followers have fetched.
 func TestBudget_ReplicationPassesRequestsThatWaitForIt(t *testing.T) {
 	for clientID, passes := range map[string]bool{
-		"broker-12-fetcher-0": true, "broker-1-transaction-partitions": true, "broker-1-transaction-markers": true,
+		"broker-12-fetcher-0": true, "broker-1-transaction-partitions": true, "broker-1-transaction-markers": true, "broker-1-pulses": true,
 		"broker-1-local-client": false, "broker-quotes-fetcher-0": false, "app": false, "": false,
 	} {
 		var served atomic.Bool

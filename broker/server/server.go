@@ -355,30 +355,6 @@ func (s *Server) CloseConnections(reason string) {
 	s.eachConn(func(c *Conn) { go c.close(hangup(reason)) })
 }
 
-// CloseQuiet closes the connections that have neither received nor sent anything for so long, with the
-// requests that wait on them. It spares a new one, and one that is receiving a request or sending a response.
-func (s *Server) CloseQuiet(quiet time.Duration) {
-	s.eachConn(func(c *Conn) {
-		if c.isQuietFor(quiet) {
-			go c.close(errIdle)
-		}
-	})
-}
-
-func (c *Conn) isQuietFor(d time.Duration) bool {
-	c.queue.Lock()
-	defer c.queue.Unlock()
-	// franz-go takes a close before the first response after ApiVersions for a missing login, and gives up.
-	if c.queue.sent < 2 {
-		return false
-	}
-	readAt := time.Duration(c.quietSince.Load())
-	// A request that must follow a waiting one keeps the reader from awaiting the next.
-	waits := c.queue.first != nil && time.Since(c.queue.first.ReceivedAt) >= d
-	idle := readAt != 0 && time.Since(c.stats.openedAt)-readAt >= d
-	return (waits || idle) && !c.queue.writing && time.Since(c.queue.sentAt) >= d
-}
-
 // shutdownWriteTimeout keeps a client that does not read from using up the time for a controlled
 // shutdown. A slow reader with large socket buffers may also be disconnected, and will retry.
 const shutdownWriteTimeout = 3 * time.Second

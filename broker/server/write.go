@@ -109,7 +109,6 @@ func (c *Conn) written(bytes int, batch ...*Request) {
 	q.unsentBytes -= bytes
 	q.count -= len(batch)
 	q.sentAt = now
-	q.sent += int64(len(batch))
 	q.changed.Broadcast()
 	q.Unlock()
 	c.server.budget.release(bytes)

@@ -19,7 +19,7 @@ var layers = strings.Fields(`
 	broker/assembly/...
 	broker/node/... broker/addon broker/api/... broker/web/... broker/share/... broker/afterloss broker/txnflow
 	broker/testhook/... broker/peer/... broker/security/... broker/backend broker/metrics/... broker/coordinator/...
-	broker/fetchsession broker/delayed broker/cutoff broker/server/... broker/service broker/config broker/memnet
+	broker/fetchsession broker/delayed broker/server/... broker/service broker/config broker/memnet
 	client/...
 	replication/... storage/... protocol/... internal/...`)
 
@@ -96,7 +96,7 @@ var pure = []string{
 	"addon/bucket/restore/logplan", "addon/bucket/restore/plan", "addon/bucket/tier/ownership",
 	"addon/bucket/tier/policy", "addon/mirror/cursor", "addon/mirror/fetchplan",
 	"addon/mirror/plan", "addon/mirror/schemagate", "addon/mirror/status", "addon/recovery/plan",
-	"addon/registry/catalog", "addon/sqs/hocon", "internal/auth/acl", "replication/movelist", "broker/node/liveness",
+	"addon/registry/catalog", "addon/sqs/hocon", "internal/auth/acl", "replication/movelist", "broker/node/liveness", "broker/node/hold",
 	"broker/node/diskwatch",
 	"broker/share/delivery", "protocol/ext/route", "broker/coordinator/sharestate",
 	"replication/balance", "storage/batchscan", "protocol/ext/idepoch", "protocol/kafkaerr", "protocol/ext/losswire",
@@ -117,10 +117,10 @@ var systemTime = []string{
 	// Other systems keep real time.
 	"addon/bucket/objstore", "addon/mirror/mirroring", "internal/auth/kerberos/...", "internal/auth/oauth/...", "storage/vfs", "storage/journal", "storage/backlog", "broker/security/ssl",
 	// Failure detection, sockets and requests between nodes.
-	"broker/coordinator", "broker/cutoff", "broker/delayed", "broker/memnet", "broker/server", "internal/memory", "internal/progress", "broker/web",
+	"broker/coordinator", "broker/delayed", "broker/memnet", "broker/server", "internal/memory", "internal/progress", "broker/web",
 	"broker/node/...", "broker/peer/localclient", "broker/peer/outage", "broker/peer/topiclog",
 	"broker/service", "addon/balancer", "addon/bucket/restore",
-	"replication/controller", "replication/fetcher", "replication/replica",
+	"replication/controller", "replication/fetcher", "replication/replica", "replication/transport",
 	// What people watch, and limits that the test controls must not lift.
 	"broker/metrics/activity", "addon/console/...", "broker/assembly/testctl/...", "broker/testhook/...",
 	"addon/registry", "broker/web/login", "broker/web/route",

@@ -15,8 +15,8 @@ type activity struct {
 	waiting  []waitingGroup
 	sinceMs  int64 // time of the activation
 	probedMs int64 // time of the last probe of silent brokers
-	// silenceDue makes the next tick ask the watcher. The activation and FenceSilent set it.
-	silenceDue bool
+	// exclusionsDue makes the next tick ask the watcher. The activation and FenceExcluded set it.
+	exclusionsDue bool
 	// timestampMs is that of the batch that was appended last.
 	timestampMs int64
 }
@@ -80,7 +80,7 @@ func (c *Controller) published(d *metadata.Delta, at *metadata.Savepoint) {
 func (c *Controller) activate() error {
 	nowMs := c.options.MonotonicMs()
 	c.logLeadership("this node is the active controller", zap.Int32("epoch", int32(c.core.Epoch())))
-	c.active = &activity{sinceMs: nowMs, silenceDue: c.options.Watcher != nil}
+	c.active = &activity{sinceMs: nowMs, exclusionsDue: c.options.Watcher != nil}
 	c.machine.Activate(nowMs)
 	ops := []metadata.Op{metadata.ActivationRecords(c.bootstrap)}
 	if len(c.options.Endpoints) > 0 {

@@ -284,7 +284,7 @@ func (c *Controller) untilTick() time.Duration {
 
 // nextTickMs returns when tick is next due, or math.MaxInt64.
 func (c *Controller) nextTickMs(nowMs int64) int64 {
-	if c.active != nil && c.active.silenceDue {
+	if c.active != nil && c.active.exclusionsDue {
 		return nowMs
 	}
 	at := c.core.NextTickMs()
@@ -306,9 +306,9 @@ func (c *Controller) tick() error {
 			return fmt.Errorf("run scheduled operations: %w", err)
 		}
 	}
-	if c.active != nil && c.active.silenceDue {
-		if err := c.fenceSilent(nowMs); err != nil {
-			return fmt.Errorf("fence silent brokers: %w", err)
+	if c.active != nil && c.active.exclusionsDue {
+		if err := c.fenceExcluded(); err != nil {
+			return fmt.Errorf("fence excluded brokers: %w", err)
 		}
 	}
 	if c.active != nil && c.nextProbeMs() <= nowMs {

@@ -45,7 +45,7 @@ type Options struct {
 	// ProbeAfterMs is how long a broker may be silent before its listeners are probed; 0 disables
 	// probes.
 	ProbeAfterMs int64
-	// Watcher enables the fast failover from nodes that fall silent. May be nil.
+	// Watcher enables the fast failover from brokers that the others do not reach. May be nil.
 	Watcher Watcher
 	// IncarnationID and Endpoints register the active controller when it has a listener.
 	IncarnationID uuid.UUID

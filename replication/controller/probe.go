@@ -14,7 +14,7 @@ import (
 // when a heartbeat is overdue, or when another process registers with its id, usually after a
 // restart. If all listeners refuse connections, it fences the broker.
 //
-// A paused process or packet loss causes no refusal, and is left to silence.go. Fencing too
+// A paused process or packet loss causes no refusal, and is left to the Watcher. Fencing too
 // early costs leader elections but no data.
 
 // probeIntervalMs is also the timeout of a probe.

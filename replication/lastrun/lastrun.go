@@ -89,6 +89,9 @@ func Of(dirs logdir.Dirs) Run {
 	r := Run{ends: map[*logdir.Dir]End{}, unsynced: map[uuid.UUID]bool{}, epoch: checkpoint.NoBrokerEpoch}
 	for i, d := range dirs {
 		end, epoch := endOf(d)
+		if !Rules[end].Eligible {
+			epoch = checkpoint.NoBrokerEpoch
+		}
 		r.ends[d] = end
 		r.lostJournal = r.lostJournal || end == CrashedUnsynced
 		for _, topic := range d.Journal().Unsynced {
@@ -102,7 +105,7 @@ func Of(dirs logdir.Dirs) Run {
 	return r
 }
 
-// endOf returns a broker epoch only for an End that is Eligible.
+// endOf also returns the broker epoch that the directory names, if any.
 func endOf(d *logdir.Dir) (_ End, brokerEpoch int64) {
 	isCurrent := func(p logdir.Partition) bool { return p.Kind == logdir.Current }
 	switch journal := d.Journal(); {

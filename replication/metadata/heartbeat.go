@@ -78,7 +78,7 @@ func (m *Machine) nextState(b *Broker, req *kmsg.BrokerHeartbeatRequest) (now, n
 		switch {
 		case req.WantShutdown:
 			return fenced, shutdownNow
-		case !req.WantFence && req.CurrentMetadataOffset >= b.RegistrationOffset:
+		case !req.WantFence && req.CurrentMetadataOffset >= b.RegistrationOffset && !m.isExcluded(b):
 			return fenced, unfenced
 		}
 		return fenced, fenced

@@ -41,6 +41,10 @@ type Settings struct {
 	// CurrentVoters returns the voters of a quorum that can change (KIP-853). If it is nil, Voters
 	// holds them.
 	CurrentVoters func() []BrokerID
+	// Excluded returns the brokers that must stay fenced. It may be nil.
+	Excluded func() []Exclusion
+	// OverdueMs is the time after which a broker has missed a heartbeat, or 0 if only its session counts.
+	OverdueMs int64
 	// FoldsCase means that this node's disk ignores case in names. The brokers' disks are taken to
 	// do the same, so a topic may not differ only in case from another, or from InternalTopics.
 	FoldsCase      bool

@@ -47,7 +47,7 @@ func (m *Machine) checkRegistration(req *kmsg.BrokerRegistrationRequest, nowMs i
 		return nil, reject(kerr.InconsistentClusterID, "Expected cluster ID %s, but got cluster ID %s", m.settings.ClusterID, req.ClusterID)
 	}
 	id := BrokerID(req.BrokerID)
-	if before, known := m.next.broker(id); known && before.IncarnationID != req.IncarnationID && m.validSession(id, before.Epoch, nowMs) {
+	if before, known := m.next.broker(id); known && before.IncarnationID != req.IncarnationID && m.validSession(id, before.Epoch, nowMs) && !m.hasRestarted(before, req, nowMs) {
 		return nil, reject(kerr.DuplicateBrokerRegistration, "Another broker is registered with that broker id. If the broker was recently restarted this should self-resolve once the heartbeat manager expires the broker's session.")
 	}
 	if req.IsMigratingZkBroker {
@@ -85,6 +85,14 @@ func (m *Machine) checkRegistration(req *kmsg.BrokerRegistrationRequest, nowMs i
 		}
 	}
 	return record, nil
+}
+
+// hasRestarted reports whether a registration comes from the successor of a broker whose session goes on. A
+// probe may never tell, as when a listener is advertised as localhost. But a process with the same directories
+// holds their locks, unless it runs on a copy, and then the original's heartbeats are not overdue.
+func (m *Machine) hasRestarted(before *Broker, req *kmsg.BrokerRegistrationRequest, nowMs int64) bool {
+	sameDisks := slices.ContainsFunc(req.LogDirs, func(d [16]byte) bool { return slices.Contains(before.Directories, uuid.UUID(d)) })
+	return sameDisks && m.settings.OverdueMs > 0 && nowMs-m.sessions[before.ID].contactMs >= m.settings.OverdueMs
 }
 
 func (m *Machine) checkFeature(name string, lowest, highest int16) *Error {

@@ -123,3 +123,24 @@ func TestReplay_ANewIncarnationEndsTheSession(t *testing.T) {
 	expect(t, "broker 2 has a session", m.sessions[2] != nil, true)
 	expect(t, "broker 3 has a session", m.sessions[3] != nil, false)
 }
+
+func TestRegisterBroker_ReplacesItsOverduePredecessor(t *testing.T) {
+	const refused = "DUPLICATE_BROKER_REGISTRATION"
+	for name, test := range map[string]struct {
+		directory           uuid.UUID
+		overdueMs, silentMs int64
+		want                string
+	}{
+		"a restart":                      {testID('d', 21), 100, 100, "ok"},
+		"a copy beside the original":     {testID('d', 21), 100, 99, refused},
+		"another process with the id":    {testID('d', 999), 100, 100, refused},
+		"only the session is to be used": {testID('d', 21), 0, 100, refused},
+	} {
+		m := ledBy(t, 1)
+		m.settings.OverdueMs, m.settings.SessionTimeoutMs = test.overdueMs, 1000
+		req := registration(m, 2)
+		req.LogDirs[0] = test.directory
+		result, _ := RegisterBroker(req)(m, m.sessions[2].contactMs+test.silentMs)
+		expect(t, name, code(result.Response.(*kmsg.BrokerRegistrationResponse).ErrorCode), test.want)
+	}
+}

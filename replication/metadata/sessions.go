@@ -93,15 +93,6 @@ type SilentBroker struct {
 	Endpoints     map[string]Endpoint // by listener name
 }
 
-// A Silence is the finding of several voters that a broker has stopped sending them pulses.
-type Silence struct {
-	ID    BrokerID
-	Epoch BrokerEpoch
-	// ForMs is how long the broker must have been gone. A sign of life within that time refutes it.
-	ForMs     int64
-	Witnesses []BrokerID
-}
-
 // Silent returns, by id, the unfenced brokers with no heartbeat for at least the given time.
 func (m *Machine) Silent(forMs, nowMs int64) []SilentBroker {
 	var silent []SilentBroker

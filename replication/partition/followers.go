@@ -44,7 +44,6 @@ type follower struct {
 	// session is that of the last fetch if the follower was caught up, otherwise nil.
 	session  FetchSession
 	slowness slowness
-	silence  silence
 }
 
 // FetchSession is a partition's entry in a follower's fetch session. The leader skips an idle
@@ -67,7 +66,6 @@ const neverMs = 0 // earlier than any clock reading
 // forgetFetches makes the follower show again that it keeps up.
 func (f *follower) forgetFetches() {
 	f.caughtUpMs, f.lastFetchMs, f.leaderEndAtFetch, f.session = neverMs, neverMs, -1, nil
-	f.silence = silence{}
 }
 
 // caughtUp reports whether the follower is caught up, or was within lagTimeMaxMs.
@@ -151,7 +149,7 @@ func (s *State) FollowerFetched(q FollowerFetch, asked record.LeaderEpoch, membe
 	if registered && m.Serves && sentBeforeRestart {
 		return false, s.notLeader()
 	}
-	f.caughtUpMs, f.session, f.silence = f.lastCaughtUpMs(), nil, silence{}
+	f.caughtUpMs, f.session = f.lastCaughtUpMs(), nil
 	// A fetch at the log end offset proves that the follower is caught up now. A fetch at the
 	// previous fetch's log end offset proves that it was caught up then.
 	switch {

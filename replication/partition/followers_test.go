@@ -1,9 +1,11 @@
 package partition
 
 import (
+	"slices"
 	"testing"
 
 	"sluice/protocol/record"
+	"sluice/replication/isr"
 )
 
 // leading returns broker 1 as it starts to lead an empty log in epoch 5, with broker 2 outside the ISR.
@@ -115,6 +117,27 @@ func TestJoinsTooEarly(t *testing.T) {
 	} {
 		if got := s.JoinsTooEarly(test.id, 10, test.minimum, test.nowMs, lagTimeMaxMs); got != test.want {
 			t.Errorf("%+v: %v", test, got)
+		}
+	}
+}
+
+func TestCheckAppend_BelowTheMinimum(t *testing.T) {
+	for _, test := range []struct {
+		replicas []BrokerID
+		minimum  int
+		refused  []int16 // acks
+	}{
+		{[]BrokerID{1, 2, 3}, isr.Unset, []int16{AcksAll, 1}},
+		{[]BrokerID{1, 2, 3}, 2, []int16{AcksAll}},
+		{[]BrokerID{1, 2, 3}, 1, nil},
+		{[]BrokerID{1, 2}, isr.Unset, nil},
+	} {
+		s := NewState(1, 0, 0, 0)
+		s.Register(Registration{Replicas: test.replicas, ISR: []BrokerID{1}, Leader: 1}, 0, 0)
+		for _, acks := range []int16{AcksAll, 0, 1} {
+			if err := s.CheckAppend(AppendQuery{RequiredAcks: acks}, test.minimum); (err != nil) != slices.Contains(test.refused, acks) {
+				t.Errorf("%+v, acks=%d: %v", test, acks, err)
+			}
 		}
 	}
 }

@@ -118,6 +118,12 @@ func (s *State) OnlyReplica() bool {
 	return len(s.registration.Replicas) == 1 && s.registration.Replicas[0] == s.local
 }
 
+// NeedsMinimum reports whether a write is refused while the ISR is below its minimum. The next leader may lack
+// what a leader has acknowledged alone, so acks=1 allows that only under a minimum that somebody has set.
+func NeedsMinimum(acks int16, minimum int) bool {
+	return acks == AcksAll || acks == 1 && minimum == isr.Unset
+}
+
 // CheckAppend reports whether the leader may append for q. minimum is the topic's min.insync.replicas.
 func (s *State) CheckAppend(q AppendQuery, minimum int) error {
 	if err := CheckLeader(s.local, s.registration.Leader, s.registration.LeaderEpoch, q.LeaderEpoch); err != nil {
@@ -130,7 +136,7 @@ func (s *State) CheckAppend(q AppendQuery, minimum int) error {
 		return s.notLeader()
 	}
 	// The high watermark stands still, so the write would time out and yet stay in the log.
-	if needed := s.effectiveMinimum(minimum); q.RequiredAcks == AcksAll && len(s.registration.ISR) < needed {
+	if needed := s.effectiveMinimum(minimum); NeedsMinimum(q.RequiredAcks, minimum) && len(s.registration.ISR) < needed {
 		return &NotEnoughReplicas{InSync: len(s.registration.ISR), Minimum: needed}
 	}
 	return nil

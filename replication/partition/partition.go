@@ -28,7 +28,7 @@ const AcksAll = -1
 
 // AppendQuery asks for one batch to be appended by the leader.
 type AppendQuery struct {
-	// RequiredAcks is AcksAll, 0 or 1. AcksAll enforces min.insync.replicas.
+	// RequiredAcks is AcksAll, 0 or 1. See NeedsMinimum.
 	RequiredAcks int16
 	// LeaderEpoch is the expected epoch, or record.NoLeaderEpoch for any.
 	LeaderEpoch record.LeaderEpoch

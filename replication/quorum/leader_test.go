@@ -141,28 +141,7 @@ func TestLeader_OnlyItselfAndItsEpoch(t *testing.T) {
 	expect(t, "a follower describes the quorum", describes, false)
 	expect(t, "a follower is followed", p.Followed(), false)
 	expect(t, "a follower has committed in its epoch", p.CommittedInEpoch(), false)
-	expect(t, "a follower was fetched from", p.FetchedSince(2, 0), false)
 	if _, err := elected(t).Propose(4, 1, nil); err == nil {
 		t.Error("a proposal for an earlier epoch is appended")
-	}
-}
-
-func TestFetchedSince(t *testing.T) {
-	p := elected(t, atTimeZero)
-	p.fetchBy(keyOf(2), 13)
-	p.fetchBy(keyOf(8), 13)
-	for _, test := range []struct {
-		id      NodeID
-		sinceMs int64
-		want    bool
-	}{
-		{id: 2, sinceMs: -1, want: true},
-		{id: 2, sinceMs: 0, want: false},
-		{id: 3, sinceMs: -5, want: false},
-		{id: 8, sinceMs: -1, want: true},
-		{id: 8, sinceMs: 0, want: false},
-		{id: 9, sinceMs: -1, want: false},
-	} {
-		expect(t, test, p.FetchedSince(test.id, test.sinceMs), test.want)
 	}
 }

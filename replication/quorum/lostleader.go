@@ -59,18 +59,3 @@ func (c *Core) avoidLeader(leader destination, overdueMs int64) {
 func (c *Core) avoids(address Address) bool {
 	return address == c.avoided.address && c.nowMs < c.avoided.untilMs
 }
-
-// FetchedSince reports whether this replica leads, and a node has fetched from it after sinceMs.
-func (c *Core) FetchedSince(id NodeID, sinceMs int64) bool {
-	l, leads := c.role.(*leader)
-	if !leads {
-		return false
-	}
-	since := func(p *progress) bool { return p != nil && p.fetchedMs >= 0 && p.fetchedMs > sinceMs }
-	for key, p := range l.observers {
-		if key.ID == id && since(p) {
-			return true
-		}
-	}
-	return since(l.voters[id])
-}

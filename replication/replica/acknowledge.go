@@ -43,7 +43,8 @@ func (r *Replica) Committed(appended partition.AppendResult) (bool, error) {
 }
 
 // CommittedOrAlone is Committed for acks=1. Such an append waits for the ISR too, or any change of
-// leader could lose it. But while the ISR is below its minimum, the leader's own sync is enough.
+// leader could lose it. But while the ISR is below a minimum that somebody has set, the leader's own
+// sync is enough, as in Kafka.
 func (r *Replica) CommittedOrAlone(appended partition.AppendResult) (bool, error) {
 	if _, err := r.leading(record.NoLeaderEpoch); err != nil {
 		return r.afterLeading(appended, err)
@@ -54,7 +55,8 @@ func (r *Replica) CommittedOrAlone(appended partition.AppendResult) (bool, error
 	if err := state.CheckCommitted(appended.LeaderEpoch, 1); err != nil {
 		return false, err
 	}
-	if state.UnderMinimum(r.config.Load().MinInSyncReplicas) {
+	minimum := r.config.Load().MinInSyncReplicas
+	if state.UnderMinimum(minimum) && !partition.NeedsMinimum(1, minimum) {
 		return r.log().Synced() > appended.LastOffset, nil
 	}
 	return state.HighWatermark() > appended.LastOffset, nil
@@ -82,29 +84,14 @@ func (r *Replica) EnoughHave(appended partition.AppendResult) bool {
 // if EnoughHave it. It does not wait, and does nothing while another change of the ISR is pending.
 func (r *Replica) RemoveSlowFollowers(appended partition.AppendResult) {
 	r.writer.Lock()
-	p := r.proposeWithoutSlowLocked(appended.LastOffset, "shrinking ISR: followers delay a write with acks=1")
+	s, state := r.set, r.writer.state
+	p := state.ProposeWithoutSlow(appended.LastOffset+1, r.config.Load().MinInSyncReplicas, s.LagClockMs(), s.lagTimeMaxMs.Load(), s.brokerEpoch())
+	if p != nil {
+		r.logger().Info("shrinking ISR: followers delay a write with acks=1",
+			zap.Any("isr", state.Registration().ISR), zap.Any("proposed_isr", p.ISR), zap.Int64("offset", appended.LastOffset))
+	}
 	r.advanceLocked(r.config.Load(), r.set.options.NowMs()) // it may have waited for a follower outside the ISR
 	r.writer.Unlock()
 	r.propose(p)
 	r.changed()
-}
-
-// proposeWithoutSilentLocked follows a fetch by witness. It needs no timer, because the witness goes on
-// fetching a partition whose high watermark is behind it.
-func (r *Replica) proposeWithoutSilentLocked(witness partition.BrokerID, nowMs int64) *partition.Proposal {
-	state, limitMs := r.writer.state, r.set.silenceMaxMs.Load()
-	if limitMs == 0 || !state.HeldBySilent(witness, r.log().Synced(), limitMs, nowMs, r.set.lagTimeMaxMs.Load()) {
-		return nil
-	}
-	return r.proposeWithoutSlowLocked(state.HighWatermark(), "shrinking ISR: a follower has stopped fetching, and writes wait for it")
-}
-
-// proposeWithoutSlowLocked gives up on the followers that lack the record at offset.
-func (r *Replica) proposeWithoutSlowLocked(offset int64, message string) *partition.Proposal {
-	s, state := r.set, r.writer.state
-	p := state.ProposeWithoutSlow(offset+1, r.config.Load().MinInSyncReplicas, s.LagClockMs(), s.lagTimeMaxMs.Load(), s.brokerEpoch())
-	if p != nil {
-		r.logger().Info(message, zap.Any("isr", state.Registration().ISR), zap.Any("proposed_isr", p.ISR), zap.Int64("offset", offset))
-	}
-	return p
 }

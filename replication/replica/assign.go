@@ -15,6 +15,7 @@ import (
 	"sluice/protocol/ext/losswire"
 	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
+	"sluice/replication/isr"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
 )
@@ -66,7 +67,7 @@ func (a *assigner) wanted(r *Replica) uuid.UUID {
 	if m := r.move.Load(); m != nil && a.asked(m) {
 		return m.dir.dir.ID()
 	}
-	if a.yieldsFullDisk(r) || r.yieldsSlowDisk() {
+	if a.yieldsFullDisk(r) || r.yieldsWithBroker() {
 		return metadata.DirectoryLost
 	}
 	return r.directory().dir.ID()
@@ -110,12 +111,7 @@ func (a *assigner) reportable(r *Replica) bool {
 		return false
 	}
 	p := &t.Partitions[r.index]
-	return assignedTo(p, a.set.options.NodeID) == metadata.DirectoryUnassigned || othersInSync(p, a.set.options.NodeID)
-}
-
-// othersInSync reports whether the ISR has a member other than self.
-func othersInSync(p *metadata.Partition, self metadata.BrokerID) bool {
-	return slices.ContainsFunc(p.ISR, func(id metadata.BrokerID) bool { return id != self })
+	return assignedTo(p, a.set.options.NodeID) == metadata.DirectoryUnassigned || isr.HasSuccessor(p.ISR, a.set.options.NodeID)
 }
 
 // check schedules a request if r's assignment is out of date.

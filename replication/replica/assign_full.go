@@ -8,6 +8,7 @@ import (
 
 	"sluice/protocol/record"
 	"sluice/protocol/topicpartition"
+	"sluice/replication/isr"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
 	"sluice/storage/logdir"
@@ -40,7 +41,7 @@ func (a *assigner) yieldsFullDisk(r *Replica) bool {
 	}
 	// An ELR member would lose its place there when it assigns its real directory again.
 	self := a.set.options.NodeID
-	return othersInSync(p, self) && (!slices.Contains(p.ELR, self) || assignedTo(p, self) == metadata.DirectoryLost)
+	return isr.HasSuccessor(p.ISR, self) && (!slices.Contains(p.ELR, self) || assignedTo(p, self) == metadata.DirectoryLost)
 }
 
 // cannotOpen reports whether a partition's log could not be opened in a directory that is online: the
@@ -103,7 +104,7 @@ func (a *assigner) yieldsUnopened(t *topic, index int32) bool {
 		return false
 	}
 	p, self := &now.Partitions[index], a.set.options.NodeID
-	if !slices.Contains(p.ISR, self) || !othersInSync(p, self) {
+	if !slices.Contains(p.ISR, self) || !isr.HasSuccessor(p.ISR, self) {
 		return false
 	}
 	if p.Leader == self {

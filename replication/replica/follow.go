@@ -62,7 +62,7 @@ func (r *Replica) followingLocked(leaderEpoch record.LeaderEpoch) error {
 // does not retain f.Batches. It returns *partition.Diverged if the log changed after the fetch was
 // sent, and *record.Corrupt for invalid batches. Persist must precede the next fetch.
 func (r *Replica) AppendFetched(f partition.Fetched, nowMs int64) (partition.Position, error) {
-	if err := r.pausedForSlowDisk(); err != nil {
+	if err := r.pausedToYield(); err != nil {
 		return r.Position(), err
 	}
 	moved, err := r.appendFetched(f, nowMs)

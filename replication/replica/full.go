@@ -55,7 +55,7 @@ func (s *Set) full(d *directory) bool {
 // is space.
 func (r *Replica) Ready(nowMs int64) error {
 	if r.log().Stopped() == nil {
-		return r.pausedForSlowDisk()
+		return r.pausedToYield()
 	}
 	defer r.changedSince(r.LogEndOffset())
 	r.writer.Lock()

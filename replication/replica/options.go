@@ -43,8 +43,6 @@ type BrokerConfig struct {
 	MoveBytes                            int      // replica.fetch.max.bytes: copied at a time
 	CordonedDirs                         []string // cordoned.log.dirs, paths of Options.Dirs
 	TruncatedRetentionMs                 int64    // sluice.truncated.retention.ms; negative: no limit
-	// FollowerSilenceMaxMs is how long writes wait for a follower that sends no fetch, or 0 for no such limit.
-	FollowerSilenceMaxMs int64
 }
 
 // TopicConfig holds the topic settings that replicas use. It is immutable once passed to a Set.

@@ -37,7 +37,7 @@ type Replica struct {
 	corruptLogLimit logLimiter
 	suspect         atomic.Pointer[suspect] // nil while the log is trusted
 	resigned        atomic.Pointer[error]   // the reason passed to Resign
-	paused          atomic.Bool             // the last answer of pausedForSlowDisk was an error
+	paused          atomic.Bool             // the last answer of pausedToYield was an error
 
 	writer struct {
 		sync.Mutex

@@ -31,7 +31,6 @@ type Set struct {
 	read     unannounced // see AnnounceReads
 	// lagTimeMaxMs caches replica.lag.time.max.ms for the append path.
 	lagTimeMaxMs atomic.Int64
-	silenceMaxMs atomic.Int64 // likewise BrokerConfig.FollowerSilenceMaxMs
 
 	applying sync.Mutex // serializes changes to the set of replicas
 	// jumping is true while Apply applies a delta that may not follow from the last; guarded by applying.
@@ -105,7 +104,6 @@ func (s *Set) spawn(wait *sync.WaitGroup, part func()) {
 func (s *Set) readSettings() {
 	b := s.options.Broker()
 	s.lagTimeMaxMs.Store(b.ReplicaLagTimeMaxMs)
-	s.silenceMaxMs.Store(b.FollowerSilenceMaxMs)
 	s.LeaderThrottle.Set(b.LeaderThrottledRate, b.ThrottleWindows, b.ThrottleWindowMs)
 	s.FollowerThrottle.Set(b.FollowerThrottledRate, b.ThrottleWindows, b.ThrottleWindowMs)
 	s.mover.throttle.Set(b.MoveRate, b.MoveWindows, b.MoveWindowMs)

@@ -35,6 +35,10 @@ type connection struct {
 	state    connectionState // guarded by itself
 	done     func(error)     // from Options.Connecting; only report calls it
 	reported sync.Once
+
+	openedAt time.Time
+	// waitingSince is the time of the last response, or of the first request after an idle period, after openedAt.
+	waitingSince atomic.Int64
 }
 
 type connectionState struct {
@@ -58,9 +62,16 @@ type call struct {
 
 func newConnection(c *Client, to Node) *connection {
 	return &connection{
-		client: c, node: to, done: c.options.Connecting(to),
+		client: c, node: to, done: c.options.Connecting(to), openedAt: time.Now(),
 		ready: make(chan struct{}), broken: make(chan struct{}),
 		writing: make(chan struct{}, 1), inFlight: make(chan *call, maxInFlight),
+	}
+}
+
+// join counts a caller.
+func (c *connection) join() {
+	if c.callers.Add(1) == 1 {
+		c.waitingSince.Store(int64(time.Since(c.openedAt)))
 	}
 }
 
@@ -147,6 +158,13 @@ func (c *connection) unreachable() error {
 func (c *connection) connect() error {
 	ctx, cancel := context.WithTimeout(c.client.ctx, c.client.connectTimeout(c.node.ID))
 	defer cancel()
+	go func() { // or each Disconnect during an outage would leave a socket until the timeout
+		select {
+		case <-c.broken:
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
 	opened, err := c.client.options.Dial(ctx, "tcp", c.node.Address())
 	if err != nil {
 		return err
@@ -396,6 +414,7 @@ func (c *connection) readResponse() error {
 	if correlationID != setupCorrelationID {
 		c.report(nil)
 	}
+	c.waitingSince.Store(int64(time.Since(c.openedAt)))
 	pending.pooled = pooled
 	close(pending.done)
 	return nil

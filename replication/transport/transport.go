@@ -11,7 +11,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
+	"slices"
 	"strconv"
 	"sync"
 	"syscall"
@@ -179,6 +181,19 @@ func (c *Client) Disconnect(node int32, reason error) {
 	}
 }
 
+// Overdue returns the nodes for which a request has waited that long without any response, or to which the last
+// attempt to connect has failed.
+func (c *Client) Overdue(d time.Duration) (nodes []int32) {
+	c.open.Lock()
+	defer c.open.Unlock()
+	for node, existing := range c.open.connections {
+		if existing.callers.Load() > 0 && time.Since(existing.openedAt)-time.Duration(existing.waitingSince.Load()) >= d {
+			nodes = append(nodes, node)
+		}
+	}
+	return slices.AppendSeq(nodes, maps.Keys(c.open.failures))
+}
+
 // connection returns the connection to a node and counts the caller. It replaces a connection that
 // is broken, is about to expire or has an outdated address.
 func (c *Client) connection(to Node) (*connection, error) {
@@ -194,12 +209,12 @@ func (c *Client) connection(to Node) (*connection, error) {
 		case existing.shouldReplace():
 			existing.abandon(errors.New("the session is about to expire"))
 		default:
-			existing.callers.Add(1)
+			existing.join()
 			return existing, nil
 		}
 	}
 	fresh := newConnection(c, to)
-	fresh.callers.Add(1)
+	fresh.join()
 	c.open.connections[to.ID] = fresh
 	c.running.Go(fresh.run)
 	return fresh, nil

@@ -28,7 +28,8 @@ func checks() []check {
 	return []check{
 		{configs: members, run: checkOneQuorum},
 		{configs: members, run: checkDisks},
-		{run: checkNodes},
+		{configs: members, run: checkLinks},
+		{configs: members, run: checkNodes},
 		{configs: members, run: checkCertificates},
 		{configs: members, run: checkRestarts},
 		{configs: members, run: checkClocks},
@@ -102,6 +103,9 @@ func checkNodes(c Cluster, f *findings) {
 			"start the controllers: a majority of controller.quorum.voters must run and reach each other; if they are lost, "+runRecover)
 	}
 	for _, id := range c.Fenced {
+		if slices.ContainsFunc(c.brokenLinks(), func(l report.BrokenLink) bool { return l.Joins(id) }) {
+			continue // it runs, so the advice would be wrong
+		}
 		f.add(Warning, "broker-fenced", fmt.Sprintf("broker %d is stopped, cannot reach the controller, or has a stalled disk", id),
 			fmt.Sprintf("start it and check its log, or run `sluice cluster unregister %d` if it is gone for good", id))
 	}

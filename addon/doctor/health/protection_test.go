@@ -115,6 +115,15 @@ func TestProtection(t *testing.T) {
 		{"a controller's clock is behind", func(f *fixture) {
 			f.contacts[0] = []report.Contact{{ID: 4, Node: &report.Node{ID: 4}, AheadMs: -61_000}}
 		}, "warning clock-skew", "node 4"},
+		{"a blocked port", func(f *fixture) {
+			f.Fenced = []int32{3}
+			f.each(func(n *report.Node) {
+				n.BrokenLinks = []report.BrokenLink{{From: 1, To: 3, Address: "h:9092", Cause: "no response"}}
+			})
+		}, "warning broker-unreachable", "broker 1 does not reach broker 3 at h:9092 (no response), so broker 3 is fenced"},
+		{"a broken link whose ends are both needed", func(f *fixture) {
+			f.nodes[0].BrokenLinks = []report.BrokenLink{{From: 1, To: 3}}
+		}, "error broker-unreachable", "between them wait"},
 		{"one rack", func(f *fixture) { f.Brokers[1].Rack = "1"; f.place(1, 2) }, "warning replicas-in-one-rack", "t-0"},
 		{"more replicas than racks", func(f *fixture) { f.Brokers[1].Rack = "1" }, "", ""},
 		{"a rack is left out", func(f *fixture) {

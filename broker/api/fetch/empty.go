@@ -110,7 +110,7 @@ func (part *fetchPart) needsBridge(version int16) bool {
 // maxWait returns how long to park the fetch. kafka-go goes back to offset 1 if a response with only an
 // empty batch arrives before its deadline, which it has rounded down to get max_wait_ms.
 func (f *fetchCall) maxWait() time.Duration {
-	wait := f.handler.Contact.FetchWait(pipeline.Milliseconds(f.request.MaxWaitMillis))
+	wait := pipeline.Milliseconds(f.request.MaxWaitMillis)
 	for i := range f.parts.all {
 		if f.parts.all[i].needsBridge(f.context.Version) {
 			return wait + time.Millisecond

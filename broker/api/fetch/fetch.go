@@ -10,7 +10,6 @@ import (
 	"sluice/broker/api/pipeline"
 	"sluice/broker/backend"
 	"sluice/broker/config"
-	"sluice/broker/cutoff"
 	"sluice/broker/delayed"
 	"sluice/broker/fetchsession"
 	"sluice/broker/metrics"
@@ -39,8 +38,7 @@ type Handler struct {
 	WaitingMemory *memory.Pool // of the requests in Waiting
 	Sessions      *fetchsession.Cache
 	OffsetChecks  backend.OffsetChecks // hold consumers back while a new leader looks for a loss
-	Contact       *cutoff.Watch
-	Cleared       *cleared.Set // of the test controls
+	Cleared       *cleared.Set         // of the test controls
 }
 
 // Serve responds with records, now or after a wait for them.
@@ -50,9 +48,6 @@ func (h *Handler) Serve(c *pipeline.Context, request *kmsg.FetchRequest) pipelin
 	f.minBytes = min(int(request.MinBytes), f.maxBytes)
 	if request.IsolationLevel < int8(partition.ReadUncommitted) || request.IsolationLevel > int8(partition.ReadCommitted) {
 		return f.refuse(kerr.UnknownServerError)
-	}
-	if f.follower != partition.NoBroker {
-		h.Contact.FollowerFetched()
 	}
 	session, err := h.Sessions.Begin(sessionRequest(request), c.NowMs)
 	if err != nil {

@@ -26,8 +26,7 @@ type Handler struct {
 	*pipeline.Pipeline
 	// Calls serves the methods that need no request handler.
 	Calls noderpc.Table
-	// Pulse serves noderpc.Pulse, and must not block. It is nil on a broker's listeners, and if fast
-	// failover is off.
+	// Pulse serves noderpc.Pulse, and must not block. It is nil if fast failover is off.
 	Pulse func(payload []byte) ([]byte, error)
 
 	Produce      *produce.Handler
@@ -108,7 +107,9 @@ func (h *Handler) callPulse(c *pipeline.Context, payload []byte) pipeline.Reply 
 	if h.Pulse == nil {
 		return pipeline.Respond(c.CallResponse(nil, kerr.UnsupportedVersion))
 	}
-	h.CheckControllerLogin(c) // a follower gets no other requests
+	if h.Kind == pipeline.ControllerListener {
+		h.CheckControllerLogin(c) // a follower gets no other requests
+	}
 	return pipeline.Respond(c.CallResponse(h.Pulse(payload)))
 }
 

@@ -9,7 +9,6 @@ import (
 	"sluice/broker/api/pipeline"
 	"sluice/broker/backend"
 	"sluice/broker/config"
-	"sluice/broker/cutoff"
 	"sluice/broker/delayed"
 	"sluice/broker/metrics"
 	"sluice/broker/txnflow"
@@ -32,7 +31,6 @@ type Handler struct {
 	Replicas      backend.Replicas
 	Waiting       *delayed.Purgatory
 	WaitingMemory *memory.Pool // of the requests in Waiting
-	Contact       *cutoff.Watch
 
 	// These hold writes back while a new leader looks for a loss.
 	ProducerChecks backend.ProducerChecks
@@ -140,9 +138,6 @@ func (p *produceCall) topic(i int) {
 			// The replica belongs to a deleted topic and is about to be removed, so a write would
 			// be lost.
 			replica, err = nil, unknown
-		}
-		if err == nil && p.request.Acks == partition.AcksAll && p.handler.Contact.Replaced(registered, a.Partition) {
-			replica, err = nil, kerr.NotLeaderForPartition // or the producer waits for its whole timeout
 		}
 		w := produceWrite{replica: replica, topic: name, asked: asked, answer: a, traffic: traffic}
 		exists := err == nil

@@ -117,6 +117,9 @@ func (c *Controls) heal(slots ...*host.Slot) {
 	for _, s := range slots {
 		c.links.SetIsolated(s.ID(), false)
 		c.delays[s].set(0)
+		for _, n := range c.reachable() {
+			n.Forgive(s.ID())
+		}
 	}
 }
 

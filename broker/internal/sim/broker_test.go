@@ -3,7 +3,9 @@ package sim
 import (
 	"context"
 	"errors"
+	"maps"
 	"math"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -19,6 +21,7 @@ import (
 	"sluice/broker/config"
 	"sluice/broker/delayed"
 	"sluice/broker/fetchsession"
+	"sluice/broker/node/diskwatch"
 	"sluice/internal/rate"
 	"sluice/protocol/uuid"
 	"sluice/replication/fetcher"
@@ -47,11 +50,15 @@ type broker struct {
 	assigning   bool                   // an AssignReplicasToDirs request is in flight
 	beating     bool                   // a heartbeat is in flight
 	leaving     bool
-	deltas      []*metadata.Delta // not yet applied
-	buffer      []byte            // of moves between directories
-	tiered      *tier.Service     // nil unless harm.tiered is set
-	tasks       map[*task]bool    // of tiered storage, started and not ended
-	running     *task
+	fenced      bool // as the last heartbeat's response has said
+	yields      bool
+	// waitingMs has, by leader, when the first fetch since its last response was sent.
+	waitingMs map[metadata.BrokerID]int64
+	deltas    []*metadata.Delta // not yet applied
+	buffer    []byte            // of moves between directories
+	tiered    *tier.Service     // nil unless harm.tiered is set
+	tasks     map[*task]bool    // of tiered storage, started and not ended
+	running   *task
 }
 
 // loadedConfig is the brokers' configuration. It is shared because loading it takes longer than
@@ -66,7 +73,7 @@ var loadedConfig = sync.OnceValues(func() (*config.Broker, error) {
 })
 
 func (n *node) newBroker() *broker {
-	b := &broker{node: n, epoch: -1, busy: map[*fetcher.Loop]bool{}}
+	b := &broker{node: n, epoch: -1, busy: map[*fetcher.Loop]bool{}, waitingMs: map[metadata.BrokerID]int64{}}
 	_, _ = n.world.Read(b.incarnation[:])
 	life := n.life
 	b.waiting = delayed.NewWithTimers(func(wait time.Duration, f func()) delayed.Timer {
@@ -85,7 +92,6 @@ func (n *node) newBroker() *broker {
 		FlushStartOffsetCheckpointIntervalMs: 900, RetentionCheckIntervalMs: 3000, FileDeleteDelayMs: 500, InitialTaskDelayMs: 100,
 		HighWatermarkCheckpointIntervalMs: 500, ProducerIDExpirationMs: 1 << 40, ProducerIDExpirationCheckIntervalMs: 5000,
 		LeaderThrottledRate: rate.Unlimited, FollowerThrottledRate: rate.Unlimited, MoveRate: rate.Unlimited, MoveBytes: 2000,
-		FollowerSilenceMaxMs: lagTimeMaxMs / 2,
 	}
 	if n.harm.tiered {
 		settings.RetentionCheckIntervalMs = 200
@@ -179,7 +185,7 @@ func (b *broker) register() {
 	}
 	b.set.LastRun().Declare(q)
 	l := kmsg.NewBrokerRegistrationRequestListener()
-	l.Name, l.Host, l.Port = "PLAINTEXT", "node", uint16(b.id)
+	l.Name, l.Host, l.Port = brokerListener, "node", uint16(b.id)
 	q.Listeners = append(q.Listeners, l)
 	for _, served := range b.features() {
 		f := kmsg.NewBrokerRegistrationRequestFeature()
@@ -195,6 +201,7 @@ func (b *broker) register() {
 		switch r.ErrorCode {
 		case 0:
 			b.epoch = r.BrokerEpoch
+			b.pulses.hurry()
 			b.note("node %d is registered in epoch %d, the one before was %d", b.id, b.epoch, q.PreviousBrokerEpoch)
 		case kerr.DuplicateBrokerRegistration.Code: // until the previous incarnation's session expires
 			b.do(heartbeatMs/2, b.register)
@@ -257,7 +264,8 @@ func (b *broker) open() {
 				return
 			}
 			b.serveClients()
-			b.often(heartbeatMs, func() int64 { return heartbeatMs }, func() { b.beat(false, nil) })
+			b.pulses.hurry()
+			b.often(heartbeatMs, b.heartbeatIntervalMs, func() { b.beat(false, nil) })
 		})
 	}
 	b.do(0, unfence)
@@ -280,6 +288,9 @@ func (b *broker) follow(d *metadata.Delta) {
 
 func (b *broker) afterReplicas(d *metadata.Delta) {
 	b.fetchers.Apply(d)
+	if len(d.BrokersChanged) > 0 {
+		b.pulses.hurry()
+	}
 	if b.tiered != nil {
 		b.tiered.Apply(d)
 	}
@@ -353,6 +364,25 @@ func (b *broker) answer(request kmsg.Request, answered func([]byte, error)) {
 	})
 }
 
+func (b *broker) heartbeatIntervalMs() int64 {
+	if b.fenced {
+		return heartbeatMs / 4
+	}
+	return heartbeatMs
+}
+
+func (b *broker) heartbeat(wantShutdown bool) *kmsg.BrokerHeartbeatRequest {
+	q := kmsg.NewPtrBrokerHeartbeatRequest()
+	q.BrokerID, q.BrokerEpoch, q.CurrentMetadataOffset, q.WantShutdown = int32(b.id), b.epoch, b.controller.AppliedOffset(), wantShutdown
+	for _, d := range b.dirs {
+		if d.Failure() != nil {
+			q.OfflineLogDirs = append(q.OfflineLogDirs, d.ID())
+		}
+	}
+	q.WantFence = b.pulses != nil && b.pulses.disks.stance() == diskwatch.Leave
+	return q
+}
+
 // beat sends a heartbeat, unless one is in flight.
 func (b *broker) beat(wantShutdown bool, answered func(*kmsg.BrokerHeartbeatResponse, error)) {
 	if answered == nil {
@@ -362,20 +392,14 @@ func (b *broker) beat(wantShutdown bool, answered func(*kmsg.BrokerHeartbeatResp
 		return
 	}
 	b.beating = true
-	q := kmsg.NewPtrBrokerHeartbeatRequest()
-	q.BrokerID, q.BrokerEpoch, q.CurrentMetadataOffset, q.WantShutdown = int32(b.id), b.epoch, b.controller.AppliedOffset(), wantShutdown
-	for _, d := range b.dirs {
-		if d.Failure() != nil {
-			q.OfflineLogDirs = append(q.OfflineLogDirs, d.ID())
-		}
-	}
-	b.ask(q, sessionTimeoutMs/3, func(response kmsg.Response, err error) {
+	b.ask(b.heartbeat(wantShutdown), sessionTimeoutMs/3, func(response kmsg.Response, err error) {
 		b.beating = false
 		if err != nil {
 			answered(nil, err)
 			return
 		}
 		r := response.(*kmsg.BrokerHeartbeatResponse)
+		b.fenced = r.IsFenced
 		answered(r, kerr.ErrorForCode(r.ErrorCode))
 	})
 }
@@ -455,14 +479,27 @@ func (b *broker) round(l *fetcher.Loop) (waitMs int64) {
 		b.fail("leaders are nodes", "%v", err)
 	}
 	b.busy[l] = true
+	if _, waits := b.waitingMs[l.Leader()]; !waits {
+		b.waitingMs[l.Leader()] = b.world.nowMs
+	}
 	life := b.life
 	b.request(b.id, leader, viaBroker, request, requestTimeoutMs, func(response kmsg.Response, err error) {
 		b.turn(life, func() {
 			delete(b.busy, l)
+			if err == nil {
+				delete(b.waitingMs, l.Leader())
+			}
 			l.Answered(request, response, err)
 		})
 	})
 	return 0
+}
+
+// overdue returns the leaders for which a fetch has waited for half the failover timeout.
+func (b *broker) overdue() []metadata.BrokerID {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(b.waitingMs)), func(id metadata.BrokerID) bool {
+		return b.world.nowMs-b.waitingMs[id] < failoverTimeoutMs/2
+	})
 }
 
 // followers adapts the broker's replicas for its fetchers.

@@ -23,7 +23,7 @@ import (
 	"sluice/storage/compact"
 )
 
-var compactionSeedsFlag = flag.Int("compaction-seeds", 10, "how many seeds TestCompaction plays")
+var compactionSeedsFlag = flag.Int("compaction-seeds", 8, "how many seeds TestCompaction plays")
 
 const ruleSameTable = "each replica that may lead gives read_committed the committed keys and last stable offset"
 
@@ -42,7 +42,11 @@ func TestCompaction(t *testing.T) {
 		return
 	}
 	reached := map[string]int{}
-	for seed := *firstFlag; seed < *firstFlag+uint64(*compactionSeedsFlag); seed++ {
+	seeds := []uint64{15} // few seeds make a replica start over
+	for i := range uint64(*compactionSeedsFlag) {
+		seeds = append(seeds, *firstFlag+i)
+	}
+	for _, seed := range seeds {
 		w, broken := play(seed, h, false)
 		if broken != nil {
 			t.Errorf("seed %d, %v\nto see the run: go test ./broker/internal/sim -run 'TestCompaction$' -seed %d -v", seed, broken, seed)

@@ -11,7 +11,7 @@ import (
 // quietWorld boots a cluster with replication factor 3, and no clients or faults.
 func quietWorld(seed uint64, s scenario) *world {
 	w := newWorld(seed, harm{}, false)
-	w.system.pulses = true
+	w.system.pulses, w.system.watchesDisks = true, true
 	s.directories, s.replicas, s.minInSync, s.elr = 1, 3, 2, true
 	w.scenario, w.links.punctual = s, true
 	w.history = newHistory(w)

@@ -284,6 +284,7 @@ func (w *world) finish() {
 	w.calm = true
 	w.links = links{cut: map[link]bool{}}
 	w.note("all is healed")
+	w.forgiveAll()
 	for _, n := range w.nodes {
 		n.disk.fault, n.disk.crashIn = [2]diskFault{}, 0
 		n.disk.SetFreeBytes(-1)

@@ -14,6 +14,7 @@ type links struct {
 	cut         map[link]bool
 	loss, twice float64
 	rejected    map[link]bool // a firewall refuses the connections
+	blocked     map[port]bool // a firewall drops the connections
 	punctual    bool          // no message is late
 	latencyMs   int64         // added to every message
 	// closed has the links on which a request has timed out. If it is nil, a request needs no connection.
@@ -24,6 +25,12 @@ type links struct {
 
 // link is one direction between two nodes.
 type link struct{ from, to int }
+
+// port is one listener at the end of a link.
+type port struct {
+	link
+	by listenerKind
+}
 
 // delay returns a message's latency. Some are late, and so arrive out of order.
 func (w *world) delay() int64 {
@@ -87,7 +94,7 @@ func (w *world) request(from int, to *node, by listenerKind, request kmsg.Reques
 	key, version, wire := request.Key(), request.GetVersion(), request.AppendTo(nil)
 	there, back := link{from, to.id}, link{to.id, from}
 	arrive := func(first bool) {
-		if !to.up || w.links.rejected[there] {
+		if !to.up || w.links.rejected[there] || by == viaBroker && to.pulses != nil && to.pulses.shut {
 			if first {
 				w.carry(back, func() { answer(nil, errRefused) }) // by its operating system
 			}
@@ -95,7 +102,7 @@ func (w *world) request(from int, to *node, by listenerKind, request kmsg.Reques
 		}
 		if first {
 			to.inFlight = append(slices.DeleteFunc(to.inFlight, func(r inFlight) bool { return *r.done }),
-				inFlight{&done, func() { w.carry(back, func() { answer(nil, errReset) }) }})
+				inFlight{&done, by, func() { w.carry(back, func() { answer(nil, errReset) }) }})
 		}
 		to.turn(to.life, func() {
 			arrived := kmsg.RequestForKey(key)
@@ -125,7 +132,7 @@ func (w *world) request(from int, to *node, by listenerKind, request kmsg.Reques
 			})
 		})
 	}
-	if w.links.connect(there, back) {
+	if w.links.connect(there, back) && !w.links.blocked[port{there, by}] {
 		w.send(there, func() { arrive(true) })
 		if from != to.id && w.chance(w.links.twice) {
 			w.after(w.between(0, 600), func() { w.send(there, func() { arrive(false) }) })
@@ -151,6 +158,7 @@ func (l *links) connect(there, back link) bool {
 // inFlight is a request that has reached a node.
 type inFlight struct {
 	done  *bool
+	by    listenerKind
 	reset func()
 }
 
@@ -160,6 +168,15 @@ func (w *world) resetConnections(n *node) {
 		r.reset()
 	}
 	n.inFlight = nil
+}
+
+// resetBrokerConnections fails the unanswered requests on a node's broker listener.
+func (w *world) resetBrokerConnections(n *node) {
+	for _, r := range n.inFlight {
+		if r.by == viaBroker {
+			r.reset()
+		}
+	}
 }
 
 func (w *world) node(id int32) (*node, error) {

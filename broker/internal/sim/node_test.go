@@ -60,6 +60,7 @@ type node struct {
 	pulses             *pulses // nil if the node takes no part in them
 	plain              bool    // it sends and takes no pulses, like Kafka
 	stalledMs          int64   // until then it waits for its disk, and only its pulses continue
+	closings           int     // how often it has turned its clients away
 	inFlight           []inFlight
 	wounded            bool // it has lost unflushed data, and the cluster does not know yet
 
@@ -146,7 +147,7 @@ func voterOf(id int) record.Voter {
 
 func directoryOf(id int) uuid.UUID { return uuid.UUID{0: 1, 15: byte(id)} }
 
-const controllerListener = "CONTROLLER"
+const brokerListener, controllerListener = "PLAINTEXT", "CONTROLLER"
 
 func endpointsOf(id int) []record.VoterEndpoint {
 	return []record.VoterEndpoint{{Name: controllerListener, Host: "node", Port: uint16(id)}}
@@ -393,7 +394,7 @@ func (q quorumNetwork) Probe(broker metadata.SilentBroker, gone func()) {
 		return
 	}
 	q.send(link{q.id, n.id}, func() {
-		if !n.up || n.broker == nil || n.broker.handlers == nil {
+		if !n.listens() && !q.links.blocked[port{link{q.id, n.id}, viaBroker}] {
 			q.carry(link{n.id, q.id}, func() { q.turn(q.life, gone) })
 		}
 	})
@@ -405,7 +406,7 @@ func (quorumNetwork) Close() {}
 // serve handles an inbound request.
 func (n *node) serve(by listenerKind, request kmsg.Request, answered func([]byte, error)) {
 	if by == viaBroker {
-		if n.broker == nil || n.broker.handlers == nil {
+		if !n.listens() {
 			answered(nil, errRefused)
 			return
 		}

@@ -73,7 +73,11 @@ func (w *world) leader(p int) *node {
 	if asked == nil {
 		return nil
 	}
-	t, found := asked.controller.Image().Topic(topicName)
+	image := asked.controller.Image()
+	if w.wellInformed {
+		image = w.metadata()
+	}
+	t, found := image.Topic(topicName)
 	if !found || t.Partitions[p].Leader == metadata.NoBroker {
 		return nil
 	}

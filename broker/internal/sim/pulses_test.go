@@ -2,23 +2,34 @@ package sim
 
 import (
 	"math"
+	"slices"
 
+	"sluice/broker/node/diskwatch"
 	"sluice/broker/node/liveness"
 	"sluice/replication/metadata"
 	"sluice/replication/transport"
 )
 
-// pulses mirrors lifecycle.Pulses. It belongs to one incarnation of a node.
+// pulses mirrors lifecycle.Pulses and the node's standing. It belongs to one incarnation of a node.
 type pulses struct {
 	*node
 	life     int
 	detector *liveness.Detector
-	dueMs    int64 // its next scheduled tick, on the node's monotonic clock
-	lost     bool  // its pulses do not arrive, although the node's other requests do
+	decision liveness.Decision // the last one
+	dueMs    int64             // its next scheduled tick, on the node's monotonic clock
+	lost     bool              // its pulses to the voters do not arrive, although the node's other requests do
+	disks    *diskWatch        // nil unless system.watchesDisks
+	shut     bool              // the broker's listener refuses connections
 }
 
 func (n *node) newPulses() *pulses {
-	return &pulses{node: n, life: n.life, detector: liveness.New(metadata.BrokerID(n.id), failoverTimeoutMs), dueMs: math.MaxInt64}
+	p := &pulses{node: n, life: n.life, dueMs: math.MaxInt64, detector: liveness.New(liveness.Settings{
+		ID: metadata.BrokerID(n.id), TimeoutMs: failoverTimeoutMs, SessionMs: sessionTimeoutMs, Listener: brokerListener,
+	})}
+	if n.system.watchesDisks {
+		p.disks = p.newDiskWatch()
+	}
+	return p
 }
 
 // SetVoters implements controller.Watcher.
@@ -31,8 +42,16 @@ func (p *pulses) SetVoters(voters []transport.Node) {
 	p.schedule()
 }
 
-// Silent implements controller.Watcher.
-func (p *pulses) Silent() []metadata.Silence { return p.detector.Silent(p.steadyMs()) }
+// Excluded implements controller.Watcher.
+func (p *pulses) Excluded() []metadata.Exclusion { return p.decision.Fenced }
+
+// hurry may be called on nil.
+func (p *pulses) hurry() {
+	if p != nil {
+		p.detector.Hurry(p.steadyMs())
+		p.schedule()
+	}
+}
 
 // event runs an event of the pulses' own goroutines. It waits for a processor, but not for the disk.
 func (p *pulses) event(what func()) {
@@ -60,21 +79,78 @@ func (p *pulses) schedule() {
 		return
 	}
 	p.dueMs = nextMs
-	p.after(nextMs-p.steadyMs(), func() {
+	p.after(max(nextMs-p.steadyMs(), 0), func() {
 		if p.dueMs == nextMs {
 			p.event(p.tick)
 		}
 	})
 }
 
+// forgiveAll ends the holds, which many faults in a row would have made longer than a run.
+func (w *world) forgiveAll() {
+	for _, n := range w.nodes {
+		for id := range w.brokers {
+			if n.up && n.pulses != nil {
+				n.pulses.detector.Forgive(metadata.BrokerID(id + 1))
+			}
+		}
+	}
+}
+
+// pass carries a pulse or its reply. TCP would repeat a lost one within the timeout, and one of the other
+// messages' long delays would fence a broker in every few seconds, also in a healed cluster.
+func (p *pulses) pass(l link, arrive func()) {
+	if !p.links.cut[l] {
+		p.after(p.links.latencyMs+p.between(0, 3), arrive)
+	}
+}
+
+// listens reports whether the node's broker accepts connections.
+func (n *node) listens() bool {
+	return n.up && n.broker != nil && n.broker.handlers != nil && (n.pulses == nil || !n.pulses.shut)
+}
+
+func (n *node) minInSyncOf(string) int { return n.minInSync }
+
 func (p *pulses) tick() {
 	p.dueMs = math.MaxInt64
-	epoch := metadata.NoBrokerEpoch
-	if self, registered := p.controller.Image().Broker(metadata.BrokerID(p.id)); registered {
-		epoch = self.Epoch
+	view := liveness.View{Image: p.controller.Image(), MinInSync: p.minInSyncOf, Epoch: metadata.NoBrokerEpoch, AppliedOffset: p.controller.AppliedOffset()}
+	if b := p.broker; b != nil && b.epoch >= 0 {
+		view.Epoch, view.Listening, view.Overdue = metadata.BrokerEpoch(b.epoch), p.listens() && !p.stopping, b.overdue()
 	}
-	for _, e := range p.detector.Tick(epoch, p.steadyMs()) {
+	p.decision = p.detector.Tick(view, p.steadyMs())
+	for _, e := range p.decision.Pulses {
 		p.exchange(e)
+	}
+	if slices.ContainsFunc(p.decision.Fenced, func(e metadata.Exclusion) bool { return slices.Contains(view.Image.ActiveBrokers(), e.ID) }) {
+		p.controller.FenceExcluded()
+		p.do(0, func() {})
+	}
+	p.act()
+}
+
+// act mirrors Node.changeStanding.
+func (p *pulses) act() {
+	b := p.broker
+	if b == nil || b.handlers == nil || p.stopping {
+		return
+	}
+	stance := p.disks.stance()
+	if yields := stance == diskwatch.Yield || p.decision.Verdict.Yield; yields != b.yields {
+		b.yields = yields
+		b.set.SetYielding(yields)
+		p.do(0, func() {})
+	}
+	leaves := stance == diskwatch.Leave
+	switch {
+	case !p.shut && (p.decision.Stale != nil || leaves && b.fenced):
+		p.shut = true
+		p.closings++
+		p.note("node %d refuses clients: %v", p.id, p.decision.Stale)
+		p.resetBrokerConnections(p.node)
+	case p.shut && p.decision.Stale == nil && !leaves:
+		p.shut = false
+		p.note("node %d admits clients", p.id)
 	}
 }
 
@@ -87,30 +163,42 @@ func (p *pulses) exchange(e liveness.Envelope) {
 			p.event(outcome)
 		}
 	}
-	p.after(failoverTimeoutMs, func() { finish(func() { p.detector.Failed(e) }) })
-	if p.lost {
+	fail := func(f liveness.Failure) { finish(func() { p.detector.Failed(e, f, p.steadyMs()) }) }
+	to, by := p.nodes[e.To-1], viaController
+	if e.ToBroker {
+		by = viaBroker
+	}
+	there, back := link{p.id, to.id}, link{to.id, p.id}
+	p.after(failoverTimeoutMs, func() {
+		if !done && p.links.closed != nil {
+			p.links.closed[there] = true
+		}
+		fail(liveness.Failure{})
+	})
+	if p.lost && !e.ToBroker || p.links.blocked[port{there, by}] || !p.links.connect(there, back) {
 		return
 	}
-	to := p.nodes[e.To-1]
-	back := link{to.id, p.id}
-	p.send(link{p.id, to.id}, func() {
-		switch voter := to.pulses; {
-		case !to.up:
-			p.carry(back, func() { finish(func() { p.detector.Failed(e) }) })
-		case voter == nil:
-			p.carry(back, func() { finish(func() { p.detector.Unsupported(e, p.steadyMs()) }) })
+	reply := func(r liveness.Reply, also func()) {
+		p.pass(back, func() {
+			finish(func() {
+				p.detector.Replied(e, r, p.steadyMs())
+				also()
+			})
+		})
+	}
+	report, sentMs := p.disks.report(), p.steadyMs()
+	p.pass(there, func() {
+		switch other := to.pulses; {
+		case !to.up || e.ToBroker && !to.listens() || p.links.rejected[there]:
+			p.pass(back, func() { fail(liveness.Failure{Cause: "refused", Refused: true}) })
+		case other == nil:
+			reply(liveness.Reply{From: e.To}, func() {})
+		case e.ToBroker:
+			other.event(func() { reply(liveness.Answer(e.To, to.controller.Image(), e.Pulse), func() {}) })
 		default:
-			voter.event(func() {
-				reply := voter.detector.Receive(e.Pulse, voter.steadyMs())
-				p.send(back, func() { finish(func() { p.replied(e, reply) }) })
+			other.event(func() {
+				reply(other.detector.Receive(to.controller.Image(), e.Pulse, to.steadyMs()), other.disks.exchange(p.disks, report, sentMs))
 			})
 		}
 	})
-}
-
-func (p *pulses) replied(e liveness.Envelope, reply liveness.Reply) {
-	if p.detector.Replied(e, reply) {
-		p.controller.FenceSilent()
-		p.do(0, func() {})
-	}
 }

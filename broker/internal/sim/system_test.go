@@ -18,6 +18,8 @@ type system struct {
 	acceptsGap bool
 	// pulses enables the fast failover from nodes that fall silent.
 	pulses bool
+	// watchesDisks, with pulses, makes a node hand over its partitions while its disk stalls.
+	watchesDisks bool
 }
 
 func drawSystem(seed uint64) system {

@@ -160,11 +160,7 @@ func TestVanish_Disturbance_FencesNobody(t *testing.T) {
 				n.frozenMs = w.nowMs + 2*failoverTimeoutMs + w.between(0, failoverTimeoutMs/2)
 			}
 		}},
-		"a broker's disk stalls":                      {disturb: func(w *world) { w.bystander().stalledMs = w.nowMs + lastsMs }},
-		"the active controller's disk stalls":         {mayElect: true, disturb: func(w *world) { w.active().stalledMs = w.nowMs + lastsMs }},
-		"a broker cannot reach the active controller": {disturb: func(w *world) { w.links.cut[link{w.bystander().id, w.active().id}] = true }},
-		"the active controller cannot reach a broker": {disturb: func(w *world) { w.links.cut[link{w.active().id, w.bystander().id}] = true }},
-		"only a broker's pulses are lost":             {disturb: func(w *world) { w.bystander().pulses.lost = true }},
+		"only a broker's pulses to the voters are lost": {disturb: func(w *world) { w.bystander().pulses.lost = true }},
 	} {
 		forSeeds(t, name, func(w *world) error {
 			_, epoch := w.activeController()

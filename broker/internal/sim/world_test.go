@@ -24,8 +24,10 @@ type world struct {
 	nodes  []*node // by id, from 1 on
 	links  links
 	harm   harm
-	calm   bool            // fault injection has ended
-	newest *metadata.Image // that any node has published
+	// wellInformed clients look leaders up in the newest metadata, instead of that of any broker.
+	wellInformed bool
+	calm         bool            // fault injection has ended
+	newest       *metadata.Image // that any node has published
 	*history
 	coordinator *coordinator
 	readers     []*reader

@@ -13,7 +13,6 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/backend"
-	"sluice/broker/cutoff"
 	"sluice/broker/node/liveconfig"
 	"sluice/internal/clock"
 	"sluice/internal/memory"
@@ -36,5 +35,4 @@ type Node struct {
 	Peers    backend.Peers      // only the group coordinator needs it
 	// LostEpochEnd is that of group.Environment, and may be nil.
 	LostEpochEnd func(topic uuid.UUID, partition int32, epoch record.LeaderEpoch) (t losswire.Takeover, found bool)
-	Contact      *cutoff.Watch // may be nil
 }

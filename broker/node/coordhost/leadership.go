@@ -63,10 +63,6 @@ func (l *leadership) follow(t *metadata.Topic, index int32) {
 	}
 	l.runtime.Load(index, p.LeaderEpoch, &coordinatorLog{
 		replica: r, epoch: p.LeaderEpoch,
-		replaced: func() bool {
-			current, _ := l.Image().Topic(l.topic)
-			return l.Contact.Replaced(current, index)
-		},
 		maxBatchBytes: func() int {
 			settings := l.Settings.Topic(l.topic)
 			return min(settings.MaxMessageBytes, settings.SegmentBytes) // no leader appends a batch that exceeds a segment

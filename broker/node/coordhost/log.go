@@ -18,7 +18,6 @@ type coordinatorLog struct {
 	replica       *replica.Replica
 	epoch         record.LeaderEpoch
 	maxBatchBytes func() int
-	replaced      func() bool // whether another broker probably leads, although the metadata says otherwise
 }
 
 var _ coordinator.Log = (*coordinatorLog)(nil)
@@ -36,9 +35,6 @@ func coordinatorLogError(err error) error {
 }
 
 func (l *coordinatorLog) Writable(nowMs int64) error {
-	if l.replaced() { // Only an error makes some clients look for another coordinator; a closed connection does not.
-		return kerr.NotLeaderForPartition
-	}
 	return coordinatorLogError(l.replica.Writable(l.query(record.Verification{}), nowMs))
 }
 

@@ -118,7 +118,7 @@ func TestCoordinatorLog_OtherEpoch(t *testing.T) {
 		epoch record.LeaderEpoch
 		want  error
 	}{{"current", current, nil}, {"older", current - 2, kerr.NotLeaderForPartition}, {"newer", current + 1, kerr.NotLeaderForPartition}} {
-		log := &coordinatorLog{replica: r, epoch: test.epoch, maxBatchBytes: func() int { return 1 << 20 }, replaced: func() bool { return false }}
+		log := &coordinatorLog{replica: r, epoch: test.epoch, maxBatchBytes: func() int { return 1 << 20 }}
 		_, appended := log.Append(plainBatch(t), record.Verification{}, nowMs)
 		_, marked := log.AppendMarker(marker, 0, nowMs)
 		_, read := log.Read(0, 1000)

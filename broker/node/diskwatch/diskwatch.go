@@ -14,7 +14,7 @@
 //     directory blocks it: it has been applying one change of the metadata for T/2.
 //  4. A broker has itself fenced. If that would stop a partition that it can still serve, it only yields
 //     the partitions that can do without it, for as long as it can follow the metadata.
-//  5. It returns after 5 T without trouble. That time doubles with each relapse.
+//  5. It returns after a time without trouble, which package hold chooses.
 //
 // A Watch is a deterministic core. It is not safe for concurrent use.
 package diskwatch
@@ -22,16 +22,9 @@ package diskwatch
 import (
 	"slices"
 
+	"sluice/broker/node/hold"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
-)
-
-// In timeouts.
-const (
-	firstHold   = 5
-	longestHold = 160
-	// relapseWithin is the time after a return in which leaving again doubles the hold.
-	relapseWithin = 300
 )
 
 // A Stance is how far a broker takes part in its partitions.
@@ -68,9 +61,8 @@ type Watch struct {
 	peers  peers
 	tickMs int64 // of the last Tick
 
-	stance     Stance
-	holdMs     int64 // the calm that ends the stance; set when it ceases to be Serve
-	returnedMs int64 // when the stance last became Serve, or never
+	stance Stance
+	hold   hold.Hold // begins when the stance ceases to be Serve
 }
 
 // never is long before any time, and far from an overflow.
@@ -78,7 +70,7 @@ const never = -1 << 60
 
 // New returns the watch of a node without trouble.
 func New(id metadata.BrokerID, dirs []Dir, timeoutMs, nowMs int64) *Watch {
-	w := &Watch{id: id, limits: limitsOf(timeoutMs), peers: newPeers(), tickMs: nowMs, returnedMs: never}
+	w := &Watch{id: id, limits: limitsOf(timeoutMs), peers: newPeers(), tickMs: nowMs}
 	for _, d := range dirs {
 		w.dirs = append(w.dirs, directory{Dir: d, promptMs: never, troubledMs: never, stalledMs: never})
 	}
@@ -116,45 +108,57 @@ func (w *Watch) blocksApply(d *directory, c Cluster) bool {
 	return d.condition == Stalled && c.ApplyingMs >= w.limits.troubledMs
 }
 
-func (w *Watch) decide(c Cluster, nowMs int64) {
-	worst, troubledMs, stalledMs, metadataStalled, applyBlocked := Fine, int64(never), int64(never), false, false
+// health sums up the directories.
+type health struct {
+	worst                 Condition
+	troubledMs, stalledMs int64 // when any was last so, or never
+	metadataStalled       bool
+	applyBlocked          bool
+}
+
+func (w *Watch) health(c Cluster) health {
+	h := health{troubledMs: never, stalledMs: never}
 	for _, d := range w.dirs {
-		worst, troubledMs, stalledMs = max(worst, d.condition), max(troubledMs, d.troubledMs), max(stalledMs, d.stalledMs)
-		metadataStalled = metadataStalled || d.Metadata && d.condition == Stalled
-		applyBlocked = applyBlocked || w.blocksApply(&d, c)
+		h.worst, h.troubledMs, h.stalledMs = max(h.worst, d.condition), max(h.troubledMs, d.troubledMs), max(h.stalledMs, d.stalledMs)
+		h.metadataStalled = h.metadataStalled || d.Metadata && d.condition == Stalled
+		h.applyBlocked = h.applyBlocked || w.blocksApply(&d, c)
 	}
-	good := func(id metadata.BrokerID) bool { return w.peers.good(id, nowMs-w.limits.reportMs) }
+	return h
+}
+
+func (w *Watch) decide(c Cluster, nowMs int64) {
+	h := w.health(c)
 	switch {
-	case w.stance != Serve && nowMs-troubledMs >= w.holdMs:
-		w.stance, w.returnedMs = Serve, nowMs
+	case w.stance != Serve && w.hold.Over(h.troubledMs, nowMs):
+		w.stance = Serve
+		w.hold.End(nowMs)
 	case w.stance == Leave:
 		// Another node has failed since, or the disk works again for a partition that has no other replica.
-		if nowMs-stalledMs >= 2*w.limits.timeoutMs && w.stakes(c, func(metadata.BrokerID) bool { return true }).needed {
+		works := nowMs-h.stalledMs >= 2*w.limits.timeoutMs
+		if works && w.stakes(c, func(metadata.BrokerID) bool { return true }).Needed {
 			w.stance = Yield
 		}
-	case worst < Slow || w.stance == Yield && worst < Stalled:
-	case !w.hasQuorum(c.Voters, !metadataStalled, nowMs):
-		// The request would wait for the disk, and fence the broker when that has recovered.
-	default:
-		s := w.stakes(c, good)
-		if !s.replaceable {
-			return
-		}
-		if w.stance == Serve {
-			w.beginHold(nowMs)
-		}
-		w.stance = Leave
-		if s.needed && !metadataStalled && !applyBlocked { // without its metadata, a broker cannot follow single partitions
-			w.stance = Yield
-		}
+	case h.worst == Stalled, h.worst == Slow && w.stance == Serve:
+		w.withdraw(c, h, nowMs)
 	}
 }
 
-func (w *Watch) beginHold(nowMs int64) {
-	if nowMs-w.returnedMs < relapseWithin*w.limits.timeoutMs {
-		w.holdMs = min(2*w.holdMs, longestHold*w.limits.timeoutMs)
-	} else {
-		w.holdMs = firstHold * w.limits.timeoutMs
+// withdraw takes the stance for a bad disk, if that helps.
+func (w *Watch) withdraw(c Cluster, h health, nowMs int64) {
+	// Without a quorum, the request would wait for the disk, and fence the broker when that has recovered.
+	if !w.hasQuorum(c.Voters, !h.metadataStalled, nowMs) {
+		return
+	}
+	s := w.stakes(c, func(id metadata.BrokerID) bool { return w.peers.good(id, nowMs-w.limits.reportMs) })
+	if othersTakeOver := s.Replaceable || s.Empty && s.Others > 0; !othersTakeOver {
+		return
+	}
+	if w.stance == Serve {
+		w.hold.Begin(w.limits.timeoutMs, nowMs)
+	}
+	w.stance = Leave
+	if followsMetadata := !h.metadataStalled && !h.applyBlocked; s.Needed && followsMetadata {
+		w.stance = Yield
 	}
 }
 

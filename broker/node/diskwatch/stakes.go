@@ -19,51 +19,12 @@ type Cluster struct {
 	ApplyingMs int64
 }
 
-// stakes are what a broker's partitions would win and lose without it.
-type stakes struct {
-	// replaceable means that other replicas could write to one of its partitions, or that it has none and
-	// another broker could take the next. Its own place in the ISRs is no measure: with a stalled metadata
-	// log, it does not see that it has joined one.
-	replaceable bool
-	needed      bool // a partition cannot be written without it, and its directory is not stalled
-}
-
-// stakes counts only the other replicas for which able holds.
-func (w *Watch) stakes(c Cluster, able func(metadata.BrokerID) bool) (s stakes) {
+// stakes counts only on the other brokers for which able holds.
+func (w *Watch) stakes(c Cluster, able func(metadata.BrokerID) bool) metadata.Stakes {
 	if c.Image == nil {
-		return s
+		return metadata.Stakes{}
 	}
-	others := map[metadata.BrokerID]bool{}
-	for _, id := range c.Image.ActiveBrokers() {
-		if id != w.id && able(id) {
-			others[id] = true
-		}
-	}
-	hasReplica := false
-	for t := range c.Image.Topics() {
-		configured := c.MinInSync(t.Name)
-		for i := range t.Partitions {
-			p := &t.Partitions[i]
-			at := slices.Index(p.Replicas, w.id)
-			if at < 0 {
-				continue
-			}
-			hasReplica = true
-			inSync := 0
-			for _, id := range p.ISR {
-				if others[id] {
-					inSync++
-				}
-			}
-			if inSync >= c.Image.Minimum(p, configured) {
-				s.replaceable = true
-			} else if !w.isStalled(p.Directories[at]) {
-				s.needed = true
-			}
-		}
-	}
-	s.replaceable = s.replaceable || !hasReplica && len(others) > 0
-	return s
+	return c.Image.Stakes(w.id, c.MinInSync, able, w.isStalled)
 }
 
 // isStalled takes a directory that the metadata does not name for any of the log directories.

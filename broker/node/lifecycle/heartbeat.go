@@ -112,17 +112,23 @@ func (b *Broker) checkFailuresReported() error {
 func (b *Broker) Run(ctx context.Context) error {
 	tick := time.NewTicker(b.interval)
 	defer tick.Stop()
+	var sooner <-chan time.Time
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-tick.C:
 		case <-b.kick:
+		case <-sooner:
 		}
-		if _, err := b.beat(ctx, false); errors.Is(err, errLeaving) {
+		sooner = nil
+		switch resp, err := b.beat(ctx, false); {
+		case errors.Is(err, errLeaving), ctx.Err() != nil:
 			return nil
-		} else if err != nil && ctx.Err() == nil {
+		case err != nil:
 			b.log.Warn("broker heartbeat failed", zap.Error(err))
+		case resp.IsFenced && !b.wantsFence.Load(): // only a heartbeat unfences it
+			sooner = time.After(b.interval / 4)
 		}
 		if err := b.checkFailuresReported(); err != nil {
 			return err

@@ -10,43 +10,52 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"go.uber.org/zap"
 
 	"sluice/broker/node/diskwatch"
 	"sluice/broker/node/liveness"
 	"sluice/broker/peer/noderpc"
+	"sluice/internal/brief"
 	"sluice/internal/wake"
 	"sluice/replication/controller"
 	"sluice/replication/metadata"
 	"sluice/replication/transport"
 )
 
-// Pulses drives a liveness.Detector: it sends this node's pulses to the voters and, on a controller,
-// receives those of other nodes. They also carry the reports of Disks. It is safe for concurrent use.
+// PulseOptions connect Pulses to a node. No function may wait for a disk.
+type PulseOptions struct {
+	liveness.Settings
+	ClusterID string
+	// Voters connects to controller listeners, and Brokers to inter-broker listeners.
+	Voters, Brokers *transport.Client
+	Disks           *Disks
+	Leaders         *Leaders
+	Image           func() *metadata.Image
+	View            func() liveness.View
+	// Act carries out a decision. It is called after each tick, from one goroutine.
+	Act   func(liveness.Decision)
+	NowMs func() int64 // monotonic
+}
+
+// Pulses drives a liveness.Detector: it sends this node's pulses and answers those of other nodes. The pulses
+// to the voters also carry the reports of Disks. It is safe for concurrent use.
 //
 // A pulse must show that the process runs, whatever its disk does. So pulses have connections of their
-// own, and neither Run nor Serve waits for the controller or for a log.
+// own, and neither Run nor a handler waits for the controller or for a log.
 type Pulses struct {
-	id        metadata.BrokerID
-	clusterID string
-	timeout   time.Duration
-	client    *transport.Client
-	disks     *Disks
-	leaders   *Leaders
-	nowMs     func() int64
-	log       *zap.Logger
-	wake      wake.Signal // capacity 1; makes Run tick early
+	o    PulseOptions
+	wake wake.Signal // capacity 1; makes Run tick early
 
 	mu struct {
 		sync.Mutex
 		detector *liveness.Detector
-		voters   []transport.Node // as the detector knows them
+		voters   []transport.Node     // as the detector knows them
+		fenced   []metadata.Exclusion // of the last decision
 	}
 }
 
 var _ controller.Watcher = (*Pulses)(nil)
 
-// pulseCall is the request of noderpc.Pulse. The cluster id protects against a voter's former
+// pulseCall is the request of noderpc.Pulse. The cluster id protects against a node's former
 // address, which another cluster may have now.
 type pulseCall struct {
 	ClusterID string `json:"clusterId"`
@@ -61,17 +70,22 @@ type pulseReply struct {
 	Leader *leaderHint      `json:"leader,omitempty"` // only for a node with a troubled disk
 }
 
-// NewPulses returns the pulses of a node. client connects to controller listeners, and nowMs is a
-// monotonic clock.
-func NewPulses(
-	id metadata.BrokerID, clusterID string, timeoutMs int64, client *transport.Client, disks *Disks, leaders *Leaders, nowMs func() int64, log *zap.Logger,
-) *Pulses {
-	p := &Pulses{
-		id: id, clusterID: clusterID, timeout: time.Duration(timeoutMs) * time.Millisecond,
-		client: client, disks: disks, leaders: leaders, nowMs: nowMs, log: log, wake: wake.NewSignal(),
-	}
-	p.mu.detector = liveness.New(id, timeoutMs)
+// NewPulses returns a driver that sends nothing before Run.
+func NewPulses(o PulseOptions) *Pulses {
+	p := &Pulses{o: o, wake: wake.NewSignal()}
+	p.mu.detector = liveness.New(o.Settings)
 	return p
+}
+
+// update passes an event to the detector, and wakes Run if its next tick is now earlier.
+func (p *Pulses) update(event func(d *liveness.Detector, nowMs int64)) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	beforeMs := p.mu.detector.NextMs()
+	event(p.mu.detector, p.o.NowMs())
+	if p.mu.detector.NextMs() < beforeMs {
+		p.wake.Notify()
+	}
 }
 
 // SetVoters implements controller.Watcher.
@@ -80,63 +94,70 @@ func (p *Pulses) SetVoters(voters []transport.Node) {
 	for _, v := range voters {
 		ids = append(ids, metadata.BrokerID(v.ID))
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.mu.voters = voters
-	p.mu.detector.SetVoters(ids, p.nowMs())
-	p.wake.Notify()
+	p.update(func(d *liveness.Detector, nowMs int64) {
+		p.mu.voters = voters
+		d.SetVoters(ids, nowMs)
+	})
 }
 
-// Silent implements controller.Watcher.
-func (p *Pulses) Silent() []metadata.Silence {
+// Excluded implements controller.Watcher.
+func (p *Pulses) Excluded() []metadata.Exclusion {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.mu.detector.Silent(p.nowMs())
+	return p.mu.fenced
 }
 
-// Unanswered is liveness.Detector.Unanswered.
-func (p *Pulses) Unanswered(inSession bool) bool {
+// Broken is liveness.Detector.Broken.
+func (p *Pulses) Broken() []liveness.BrokenLink {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.mu.detector.Unanswered(p.nowMs(), inSession)
-}
-
-// Serve answers noderpc.Pulse.
-func (p *Pulses) Serve(payload []byte) ([]byte, error) {
-	var call pulseCall
-	if err := json.Unmarshal(payload, &call); err != nil {
-		return nil, kerr.InvalidRequest
-	}
-	if call.ClusterID != p.clusterID {
-		return nil, kerr.InconsistentClusterID
-	}
-	p.disks.hear(call.From, call.Disks, 0)
-	reply := pulseReply{Disks: p.disks.reply(call.Disks)}
-	if call.Disks.Troubled {
-		reply.Leader = p.leaders.hint()
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	reply.Reply = p.mu.detector.Receive(call.Pulse, p.nowMs())
-	return json.Marshal(reply)
+	return p.mu.detector.Broken(p.o.Image(), p.o.NowMs())
 }
 
 // Hurry sends the next pulses now.
-func (p *Pulses) Hurry() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.mu.detector.Hurry(p.nowMs())
-	p.wake.Notify()
+func (p *Pulses) Hurry() { p.update((*liveness.Detector).Hurry) }
+
+// Forgive is liveness.Detector.Forgive.
+func (p *Pulses) Forgive(id metadata.BrokerID) {
+	p.update(func(d *liveness.Detector, _ int64) { d.Forgive(id) })
 }
 
-// A Fencer is the node's controller, as Pulses.Run uses it.
-type Fencer interface {
-	Image() *metadata.Image
-	FenceSilent()
+func (p *Pulses) decode(payload []byte) (call pulseCall, err error) {
+	if json.Unmarshal(payload, &call) != nil {
+		return call, kerr.InvalidRequest
+	}
+	if call.ClusterID != p.o.ClusterID {
+		return call, kerr.InconsistentClusterID
+	}
+	return call, nil
 }
 
-// Run sends pulses until ctx ends. On a node without other voters it sleeps.
-func (p *Pulses) Run(ctx context.Context, fencer Fencer) {
+// ServeBroker answers noderpc.Pulse on a broker's listener.
+func (p *Pulses) ServeBroker(payload []byte) ([]byte, error) {
+	call, err := p.decode(payload)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(liveness.Answer(p.o.ID, p.o.Image(), call.Pulse))
+}
+
+// ServeController answers noderpc.Pulse on a controller listener.
+func (p *Pulses) ServeController(payload []byte) ([]byte, error) {
+	call, err := p.decode(payload)
+	if err != nil {
+		return nil, err
+	}
+	p.o.Disks.hear(call.From, call.Disks, 0)
+	reply := pulseReply{Disks: p.o.Disks.reply(call.Disks)}
+	if call.Disks.Troubled {
+		reply.Leader = p.o.Leaders.hint()
+	}
+	p.update(func(d *liveness.Detector, nowMs int64) { reply.Reply = d.Receive(p.o.Image(), call.Pulse, nowMs) })
+	return json.Marshal(reply)
+}
+
+// Run sends pulses until ctx ends. On a node that is alone it sleeps.
+func (p *Pulses) Run(ctx context.Context) {
 	var sending sync.WaitGroup
 	defer sending.Wait()
 	timer := time.NewTimer(0)
@@ -148,62 +169,72 @@ func (p *Pulses) Run(ctx context.Context, fencer Fencer) {
 		case <-timer.C:
 		case <-p.wake:
 		}
-		epoch := metadata.NoBrokerEpoch
-		if self, registered := fencer.Image().Broker(p.id); registered {
-			epoch = self.Epoch
-		}
+		view := p.o.View()
 		p.mu.Lock()
-		nowMs := p.nowMs()
-		envelopes := p.mu.detector.Tick(epoch, nowMs)
+		nowMs := p.o.NowMs()
+		decision := p.mu.detector.Tick(view, nowMs)
+		p.mu.fenced = decision.Fenced
 		voters, nextMs := p.mu.voters, p.mu.detector.NextMs()
 		p.mu.Unlock()
-		for _, e := range envelopes {
-			to := voters[slices.IndexFunc(voters, func(v transport.Node) bool { return v.ID == int32(e.To) })]
-			sending.Go(func() {
-				if p.send(ctx, to, e) {
-					fencer.FenceSilent()
-				}
-			})
+		for _, e := range decision.Pulses {
+			sending.Go(func() { p.send(ctx, e, voters) })
 		}
+		p.o.Act(decision)
 		if nextMs != math.MaxInt64 {
-			timer.Reset(time.Duration(nextMs-nowMs) * time.Millisecond)
+			timer.Reset(time.Duration(max(nextMs-nowMs, 0)) * time.Millisecond)
 		}
 	}
 }
 
-var errNoAddress = errors.New("the voter's address is unknown")
+// maxCauseBytes keeps a pulse with all its links within its size limit.
+const maxCauseBytes = 200
 
-// send sends one pulse, and reports whether the reply is evidence of a silent broker.
-func (p *Pulses) send(ctx context.Context, to transport.Node, e liveness.Envelope) (witnessed bool) {
-	ctx, cancel := context.WithTimeout(ctx, p.timeout)
+func (p *Pulses) send(ctx context.Context, e liveness.Envelope, voters []transport.Node) {
+	reply, err := p.exchange(ctx, e, voters)
+	if errors.Is(err, kerr.UnsupportedVersion) { // Kafka, or a node with this feature off; that is an answer too
+		reply, err = liveness.Reply{From: e.To}, nil
+	}
+	p.update(func(d *liveness.Detector, nowMs int64) {
+		if err == nil {
+			d.Replied(e, reply, nowMs)
+		} else {
+			d.Failed(e, failureOf(err), nowMs)
+		}
+	})
+}
+
+func failureOf(err error) liveness.Failure {
+	if unreachable, ok := errors.AsType[*transport.Unreachable](err); ok {
+		err = unreachable.Err // the link has the node and the address
+	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		return liveness.Failure{}
+	}
+	return liveness.Failure{Cause: brief.Text(err.Error(), maxCauseBytes), Refused: transport.Refused(err) || errors.As(err, new(*kerr.Error))}
+}
+
+var errNoAddress = errors.New("it has no address for that listener")
+
+func (p *Pulses) exchange(ctx context.Context, e liveness.Envelope, voters []transport.Node) (liveness.Reply, error) {
+	peer := noderpc.Peer{Client: p.o.Brokers, Node: transport.Node{ID: int32(e.To), Host: e.Endpoint.Host, Port: int(e.Endpoint.Port)}}
+	call := pulseCall{ClusterID: p.o.ClusterID, Pulse: e.Pulse}
+	if e.ToBroker {
+		peer.Proof = noderpc.Prove(p.o.Image(), p.o.ID, e.To)
+	} else {
+		peer.Client, peer.Node = p.o.Voters, voters[slices.IndexFunc(voters, func(v transport.Node) bool { return v.ID == int32(e.To) })]
+		call.Disks = p.o.Disks.report()
+	}
+	if peer.Node.Host == "" {
+		return liveness.Reply{}, errNoAddress
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Duration(p.o.TimeoutMs)*time.Millisecond)
 	defer cancel()
 	var reply pulseReply
-	sent, err := time.Now(), errNoAddress
-	if to.Host != "" {
-		call := pulseCall{p.clusterID, e.Pulse, p.disks.report()}
-		err = noderpc.Sender(noderpc.Peer{Client: p.client, Node: to}.Request).CallJSON(ctx, noderpc.Pulse, call, &reply)
+	sent := time.Now()
+	err := noderpc.Sender(peer.Request).CallJSON(ctx, noderpc.Pulse, call, &reply)
+	if err == nil && !e.ToBroker {
+		p.o.Disks.hear(e.To, reply.Disks, time.Since(sent))
+		p.o.Leaders.tell(reply.Leader)
 	}
-	if err == nil {
-		p.disks.hear(e.To, reply.Disks, time.Since(sent))
-		p.leaders.tell(reply.Leader)
-	} else {
-		p.log.Debug("pulse failed", zap.Stringer("voter", to), zap.Error(err))
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	nowMs := p.nowMs()
-	switch {
-	case err == nil:
-		witnessed = p.mu.detector.Replied(e, reply.Reply)
-	case errors.Is(err, kerr.UnsupportedVersion):
-		p.mu.detector.Unsupported(e, nowMs)
-	case transport.Refused(err), errors.As(err, new(*kerr.Error)):
-		p.mu.detector.Refused(e)
-	default:
-		p.mu.detector.Failed(e)
-	}
-	if p.mu.detector.NextMs() <= nowMs {
-		p.wake.Notify()
-	}
-	return witnessed
+	return reply.Reply, err
 }

@@ -91,9 +91,6 @@ func (s *Settings) ReplicaBroker() *replica.BrokerConfig {
 			IOMaxBytesPerSecond: b.LogCleanerIOMaxBytesPerSecond,
 		},
 	}
-	if b.FailoverTimeoutMs != 0 { // a healthy follower's fetch may be waiting for records
-		c.FollowerSilenceMaxMs = b.FailoverTimeoutMs + int64(b.ReplicaFetchWaitMaxMs)
-	}
 	s.limitBalancing(c, b)
 	return c
 }

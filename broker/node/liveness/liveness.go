@@ -1,21 +1,21 @@
-// Package liveness decides which brokers have vanished: they are frozen, cut off or powered down,
-// and so refuse no connection. Decision 19 in docs/develop/decisions has the reasons.
+// Package liveness decides which brokers serve: those that reach each other's inter-broker listeners, as
+// replication, transactions and queues must. Decision 19 in docs/develop/decisions has the reasons.
 //
-// Every node sends a pulse to every voter of the metadata quorum, four times per timeout. A voter
-// that misses a broker's pulses for the timeout asks the other voters, in its own next pulse, whether
-// they miss them too. It reports the broker only while all of these hold:
+// All limits are parts of one timeout, T, which is 2 s by default.
 //
-//  1. The broker has sent it a pulse. Kafka's brokers, and those with this feature off, send none.
-//  2. A majority of the voters, and at least two, have recently found the broker silent.
-//  3. Each of them was running throughout that silence. A node whose timer is late was paused or
-//     starved itself, and starts counting again.
-//  4. At most half of the brokers are silent. Otherwise the voters are the ones that are cut off.
+//  1. Four times per T, a broker sends a pulse to a few other brokers, and every node sends one to every
+//     voter. The latter says which brokers have not answered. See watch.go.
+//  2. A link is broken if it has been silent for T. The voters exclude one end of each, and the active
+//     controller fences it. See verdict.go.
+//  3. A broker turns its clients away only on a fact: it is fenced and does not follow the metadata, or it
+//     has been alone for a whole session. See stale.go.
+//
+// A node whose timer is late was paused or starved itself, and starts counting again.
 //
 // A Detector is a deterministic core. It is not safe for concurrent use.
 package liveness
 
 import (
-	"maps"
 	"math"
 	"slices"
 
@@ -25,199 +25,222 @@ import (
 const (
 	// pulsesPerTimeout lets a node lose two pulses in a row, and be late with the third.
 	pulsesPerTimeout = 4
-	// rememberedTimeouts is how long a voter remembers a silent broker. The broker's session has
-	// normally expired by then.
-	rememberedTimeouts = 5
-	// unsupportedTimeouts is the pause after a voter has said that it takes no pulses.
-	unsupportedTimeouts = 5
-	// maxMembers limits the brokers that a voter watches. Further ones have only their sessions.
-	maxMembers = 4096
 	// MaxTimeoutMs is the longest timeout that a node may have.
 	MaxTimeoutMs = 3_600_000
+	// never is long before any time, and far from an overflow.
+	never = -1 << 60
 )
 
-// A Pulse tells a voter that its sender is running. It is sent as JSON.
+// A Pulse shows that its sender is running. It is sent as JSON.
 type Pulse struct {
 	From metadata.BrokerID `json:"from"`
 	// BrokerEpoch is that of the sender's registration, or metadata.NoBrokerEpoch if it has none.
 	BrokerEpoch metadata.BrokerEpoch `json:"brokerEpoch"`
 	// TimeoutMs is the sender's timeout. A voter applies the longer of this and its own.
 	TimeoutMs int64 `json:"timeoutMs"`
-	// Missed lists the brokers that have been silent at the sender for their timeout.
-	Missed []metadata.BrokerID `json:"missed,omitempty"`
+	// Listening means that the sender accepts connections from other brokers. While it starts, stops or turns
+	// its clients away, its silence towards them shows no fault of a link.
+	Listening bool `json:"listening,omitempty"`
+	// Links has the brokers to which the sender sends pulses. Only a voter gets it.
+	Links []Link `json:"links,omitempty"`
 }
+
+// A Link is what one broker knows about the inter-broker listener of another.
+type Link struct {
+	To       metadata.BrokerID `json:"to"`
+	SilentMs int64             `json:"silentMs"` // since the last answer
+	// Only a link that isSilent has these.
+	Address string `json:"address,omitempty"`
+	Cause   string `json:"cause,omitempty"`
+}
+
+// isSilent reports whether a pulse is unanswered. A good link's last answer is one interval old.
+func (l Link) isSilent(timeoutMs int64) bool { return 2*l.SilentMs >= 3*timeoutMs/pulsesPerTimeout }
 
 // A Reply answers a Pulse. It is sent as JSON.
 type Reply struct {
-	// Missed lists those of Pulse.Missed that are silent at the receiver too.
-	Missed []metadata.BrokerID `json:"missed,omitempty"`
+	From metadata.BrokerID `json:"from"`
+	// FencedAt is the offset of the receiver's metadata if the sender is fenced there, and otherwise 0.
+	FencedAt int64 `json:"fencedAt,omitempty"`
+	// Verdict is that of a voter about the sender.
+	Verdict Verdict `json:"verdict,omitzero"`
 }
 
-// An Envelope is a pulse that the driver must send, and then pass to Replied, Failed or Unsupported.
-type Envelope struct {
-	To    metadata.BrokerID
-	Pulse Pulse
+// A Verdict says that a broker is excluded. The zero value says that it serves.
+type Verdict struct {
+	Reason string `json:"reason,omitempty"`
+	// Yield means that a partition needs the broker. It is not fenced, and leaves only the others.
+	Yield bool `json:"yield,omitempty"`
+}
 
-	sentMs int64
+// A View is what a node knows of itself and the cluster, apart from the pulses.
+type View struct {
+	Image *metadata.Image
+	// MinInSync returns a topic's min.insync.replicas, or isr.Unset.
+	MinInSync func(topic string) int
+
+	// The rest is about the node's broker.
+	Epoch         metadata.BrokerEpoch // metadata.NoBrokerEpoch without a registration
+	Listening     bool                 // as in Pulse
+	AppliedOffset int64                // of the metadata that its replicas follow
+	Overdue       []metadata.BrokerID  // the brokers for which its requests have waited for half the timeout
+}
+
+// A Decision is the result of a Tick.
+type Decision struct {
+	Pulses []Envelope
+	// Fenced has, by ID, the brokers that this node fences and keeps fenced if it is the active controller.
+	Fenced []metadata.Exclusion
+	// Verdict is the active controller's about this broker.
+	Verdict Verdict
+	// Stale is why this broker must turn its clients away, or nil.
+	Stale error
+	// LostBrokers and LostVoters have not responded for the timeout. A request that waits for one should begin
+	// again: its partition may have a new leader, and TCP repeats a lost packet ever more rarely.
+	LostBrokers, LostVoters []metadata.BrokerID
+}
+
+// Settings are a node's constants.
+type Settings struct {
+	ID        metadata.BrokerID
+	TimeoutMs int64  // from 1 to MaxTimeoutMs
+	SessionMs int64  // broker.session.timeout.ms
+	Listener  string // inter.broker.listener.name
 }
 
 // A Detector is one node's part in the detection. All times are on one monotonic clock.
 type Detector struct {
-	id        metadata.BrokerID
-	timeoutMs int64
-
-	isBroker bool     // the last Tick had a broker epoch
-	isVoter  bool     // as SetVoters said
-	voters   []*voter // the other voters, in the order of SetVoters
-	// roundMs is when the next pulses are due, or math.MaxInt64 without other voters.
+	Settings
+	// roundMs is when the next pulses are due, or math.MaxInt64 on a node that is alone.
 	roundMs int64
 	// awakeMs is when this node last noticed that it was late. Silence before that does not count.
 	awakeMs int64
-	members map[metadata.BrokerID]*member // the brokers that have sent pulses; never this node
+	due     bool // an event needs a Tick before the next round
+
+	isVoter bool    // as SetVoters said
+	voters  []*peer // the other voters, in the order of SetVoters
+	brokers []*peer // the watched ones
+
+	controller metadata.BrokerID // the active one at the last Tick
+	verdict    Verdict           // its last one about this broker
+	staleness  staleness
+	judge      judge
 }
 
-// voter is the state of the pulses to another voter.
-type voter struct {
-	id       metadata.BrokerID
-	owed     bool  // set by each round, cleared when the pulse is sent
-	inFlight bool  // from Tick until the driver reports the outcome
-	skipMs   int64 // rounds leave the voter out until then; set by Unsupported
-	// unanswered is set, with askedMs, by the first pulse after an answer or a refusal, which clear it.
-	unanswered bool
-	askedMs    int64
-}
-
-// member is a watched broker. Each of its pulses replaces the whole value.
-type member struct {
-	epoch     metadata.BrokerEpoch
-	timeoutMs int64
-	heardMs   int64
-	asked     bool // its timeout has passed, and has started a round
-	// witnesses maps each voter that misses the broker too to when it was asked.
-	witnesses map[metadata.BrokerID]int64
-}
-
-// New returns a detector that knows no voters yet. timeoutMs is from 1 to MaxTimeoutMs.
-func New(id metadata.BrokerID, timeoutMs int64) *Detector {
-	return &Detector{id: id, timeoutMs: timeoutMs, roundMs: math.MaxInt64, members: map[metadata.BrokerID]*member{}}
+// New returns a detector that knows no other node yet.
+func New(s Settings) *Detector {
+	return &Detector{Settings: s, roundMs: math.MaxInt64, controller: metadata.NoBroker, judge: newJudge(s)}
 }
 
 // SetVoters replaces the voters, which may include this node.
 func (d *Detector) SetVoters(ids []metadata.BrokerID, nowMs int64) {
-	d.checkAwake(nowMs)
-	var voters []*voter
+	var voters []*peer
 	for _, id := range ids {
-		if known := d.voter(id); known != nil {
+		if known := find(d.voters, id); known != nil {
 			voters = append(voters, known)
-		} else if id != d.id {
-			voters = append(voters, &voter{id: id})
+		} else if id != d.ID {
+			voters = append(voters, newPeer(id, nowMs))
 		}
 	}
-	if len(d.voters) == 0 {
-		d.awakeMs = nowMs // without rounds, a pause would have gone unnoticed
-	}
-	d.voters = voters
-	d.isVoter = slices.Contains(ids, d.id)
-	d.roundMs = nowMs
-	if len(voters) == 0 {
-		d.roundMs = math.MaxInt64
-	}
+	d.voters, d.isVoter = voters, slices.Contains(ids, d.ID)
+	d.Hurry(nowMs)
 }
 
-func (d *Detector) voter(id metadata.BrokerID) *voter {
-	if i := slices.IndexFunc(d.voters, func(v *voter) bool { return v.id == id }); i >= 0 {
-		return d.voters[i]
-	}
-	return nil
-}
+func (d *Detector) intervalMs() int64 { return max(d.TimeoutMs/pulsesPerTimeout, 1) }
 
-func (d *Detector) intervalMs() int64 { return max(d.timeoutMs/pulsesPerTimeout, 1) }
-
-// checkAwake applies rule 3. Every event calls it, because after a pause any of them may come first.
+// checkAwake begins every event, because after a pause any of them may come first.
 func (d *Detector) checkAwake(nowMs int64) {
-	if nowMs-d.intervalMs()/2 > d.roundMs {
+	if d.roundMs == math.MaxInt64 || nowMs-d.intervalMs()/2 > d.roundMs { // without rounds, a pause goes unnoticed
 		d.awakeMs = nowMs
 	}
 }
 
+// Hurry makes the next pulses due now. Call it when the brokers in the metadata or the node's own state
+// have changed.
+func (d *Detector) Hurry(nowMs int64) {
+	d.checkAwake(nowMs)
+	d.roundMs = min(d.roundMs, nowMs)
+}
+
 // NextMs returns when Tick is next due, which may be in the past, or math.MaxInt64.
 func (d *Detector) NextMs() int64 {
-	if len(d.voters) == 0 {
-		return math.MaxInt64
+	if d.due || slices.ContainsFunc(d.voters, (*peer).ready) || slices.ContainsFunc(d.brokers, (*peer).ready) {
+		return never
 	}
-	if slices.ContainsFunc(d.voters, (*voter).ready) {
-		return d.roundMs - d.intervalMs()
-	}
-	at := d.roundMs
-	for _, m := range d.members {
-		if !m.asked {
-			at = min(at, d.silentSinceMs(m)+m.timeoutMs)
-		}
-	}
-	return at
+	return min(d.roundMs, d.nextBreakMs(), d.nextStaleMs())
 }
 
-// Hurry makes the next pulses due now.
-func (d *Detector) Hurry(nowMs int64) {
-	if len(d.voters) > 0 {
-		d.roundMs = min(d.roundMs, nowMs)
-	}
-}
-
-func (v *voter) ready() bool { return v.owed && !v.inFlight }
-
-// Tick returns the pulses that are due. epoch is this node's broker epoch.
-func (d *Detector) Tick(epoch metadata.BrokerEpoch, nowMs int64) []Envelope {
-	if len(d.voters) == 0 {
-		return nil
-	}
+// Tick decides, and returns the pulses that are due.
+func (d *Detector) Tick(v View, nowMs int64) Decision {
 	d.checkAwake(nowMs)
-	d.isBroker = epoch != metadata.NoBrokerEpoch
-	maps.DeleteFunc(d.members, func(_ metadata.BrokerID, m *member) bool { return nowMs-m.heardMs > rememberedTimeouts*m.timeoutMs })
-	pulse := Pulse{From: d.id, BrokerEpoch: epoch, TimeoutMs: d.timeoutMs}
-	due := nowMs >= d.roundMs
-	for id, m := range d.members {
-		if d.silentMs(m, nowMs) >= m.timeoutMs {
-			pulse.Missed = append(pulse.Missed, id)
-			due = due || !m.asked
-			m.asked = true
+	d.due = false
+	if nowMs >= min(d.roundMs, d.nextBreakMs()) {
+		d.startRound(v, nowMs)
+	}
+	if active := v.Image.ControllerID(); active != metadata.NoBroker {
+		d.controller = active
+	}
+	pulse := Pulse{From: d.ID, BrokerEpoch: v.Epoch, TimeoutMs: d.TimeoutMs, Listening: v.Listening, Links: d.links(v.Image, nowMs)}
+	decision := Decision{
+		Pulses: d.send(pulse, v.Image), Stale: d.stale(v, nowMs), LostBrokers: d.lost(d.brokers, nowMs), LostVoters: d.lost(d.voters, nowMs),
+	}
+	if d.isVoter {
+		d.judge.hear(pulse, nowMs)
+		if !d.hasQuorum(nowMs) {
+			d.judge.restart(nowMs)
+		}
+		d.judge.restart(d.awakeMs)
+		decision.Fenced = d.judge.decide(v, nowMs)
+		if d.controller == d.ID {
+			d.verdict = d.judge.verdictOf(pulse)
 		}
 	}
-	slices.Sort(pulse.Missed)
-	if due {
-		d.startRound(nowMs)
+	decision.Verdict = d.verdict
+	if len(d.voters) == 0 && len(d.brokers) == 0 && !d.judge.hasOthers() {
+		d.roundMs = math.MaxInt64
 	}
-	var envelopes []Envelope
-	for _, v := range d.voters {
-		if v.ready() {
-			v.owed = false
-			v.inFlight = true
-			if !v.unanswered {
-				v.unanswered, v.askedMs = true, nowMs
-			}
-			envelopes = append(envelopes, Envelope{To: v.id, Pulse: pulse, sentMs: nowMs})
+	return decision
+}
+
+// hasQuorum reports whether most voters answer. A voter that is cut off would otherwise blame the others,
+// and fence them when it is back.
+func (d *Detector) hasQuorum(nowMs int64) bool {
+	answering := 1
+	for _, p := range d.voters {
+		if nowMs-p.answeredMs < d.TimeoutMs/2 {
+			answering++
 		}
 	}
-	return envelopes
+	return 2*answering > len(d.voters)+1
 }
 
-func (d *Detector) startRound(nowMs int64) {
-	d.roundMs = nowMs + d.intervalMs()
-	for _, v := range d.voters {
-		v.owed = nowMs >= v.skipMs
+// Answer returns the reply of a broker's listener. It needs no Detector.
+func Answer(self metadata.BrokerID, image *metadata.Image, p Pulse) Reply {
+	r := Reply{From: self}
+	if b, found := image.Broker(p.From); p.BrokerEpoch != metadata.NoBrokerEpoch && (!found || b.Fenced || b.Epoch != p.BrokerEpoch) {
+		r.FencedAt = image.Offset()
 	}
+	return r
 }
 
-// Failed records that a pulse got no reply.
-func (d *Detector) Failed(e Envelope) {
-	if v := d.voter(e.To); v != nil {
-		v.inFlight = false
+// Receive records a pulse on a controller listener, and answers it.
+func (d *Detector) Receive(image *metadata.Image, p Pulse, nowMs int64) Reply {
+	d.checkAwake(nowMs)
+	r := Answer(d.ID, image, p)
+	if d.isVoter && p.From != d.ID {
+		d.due = d.judge.hear(p, nowMs) || d.due
+		if d.roundMs == math.MaxInt64 && d.judge.hasOthers() {
+			d.roundMs = nowMs
+		}
+		r.Verdict = d.judge.verdictOf(p)
 	}
+	return r
 }
 
-// Unsupported records that a voter takes no pulses: it is Kafka, or has the feature off.
-func (d *Detector) Unsupported(e Envelope, nowMs int64) {
-	if v := d.voter(e.To); v != nil {
-		*v = voter{id: v.id, skipMs: nowMs + unsupportedTimeouts*d.timeoutMs}
-	}
+// Broken returns the broken links between running brokers that this voter knows of.
+func (d *Detector) Broken(image *metadata.Image, nowMs int64) []BrokenLink {
+	return d.judge.broken(image, nowMs)
 }
+
+// Forgive lets a broker return at once, as if this were its first fault.
+func (d *Detector) Forgive(id metadata.BrokerID) { d.judge.forgive(id) }

@@ -49,8 +49,8 @@ const (
 	// Restore is one step of a restore from tiered storage. Package restore defines the request, which is
 	// JSON. The response is empty.
 	Restore Method = 7
-	// Pulse tells a voter that the sender is running. Package liveness defines the payloads, which are
-	// JSON.
+	// Pulse tells a voter that the sender is running, or tests a broker's listener. Package liveness defines
+	// the payloads, which are JSON.
 	Pulse Method = 8
 	// Survey returns where a node's logs end, before a recovery. Package nodedisk defines the payloads,
 	// which are JSON.
@@ -86,7 +86,7 @@ const (
 	maxPayloadBytes = 99 << 20
 	// maxQueryBytes limits the JSON requests, which hold a list of topic names or 1 MiB of jobs.
 	maxQueryBytes = 4 << 20
-	// maxPulseBytes has room for the ids of all brokers that a voter watches.
+	// maxPulseBytes has room for the links of a broker, and for the ids of all brokers that a voter watches.
 	maxPulseBytes = 64 << 10
 )
 

@@ -23,13 +23,12 @@ type Network struct {
 	mu       sync.Mutex
 	owners   map[string]int32   // by the key of an address
 	isolated map[int32]bool     // by node; changed only by SetIsolated
-	broken   map[[2]int32]bool  // by the dialing and the dialed node; changed only by SetBroken
 	open     map[*link]struct{} // from the dial until link.Close, even if isolation has cut the link
 }
 
 // New returns a network in which no node is isolated. key is ByPort or ByHost.
 func New(key func(address string) string) *Network {
-	return &Network{key: key, owners: map[string]int32{}, isolated: map[int32]bool{}, broken: map[[2]int32]bool{}, open: map[*link]struct{}{}}
+	return &Network{key: key, owners: map[string]int32{}, isolated: map[int32]bool{}, open: map[*link]struct{}{}}
 }
 
 // Listening records an address of a node.
@@ -44,18 +43,6 @@ func (n *Network) SetIsolated(node int32, isolated bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.isolated[node] = isolated
-	n.closeBlockedLocked()
-}
-
-// SetBroken closes and blocks the connections between two nodes, or allows them again.
-func (n *Network) SetBroken(a, b int32, broken bool) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.broken[[2]int32{a, b}], n.broken[[2]int32{b, a}] = broken, broken
-	n.closeBlockedLocked()
-}
-
-func (n *Network) closeBlockedLocked() {
 	for l := range n.open {
 		if n.blocksLocked(l) {
 			l.Conn.Close()
@@ -94,7 +81,7 @@ func (n *Network) blocksLocked(l *link) bool {
 	if !known {
 		return n.isolated[l.from]
 	}
-	return l.from != to && (n.isolated[l.from] || n.isolated[to] || n.broken[[2]int32{l.from, to}])
+	return l.from != to && (n.isolated[l.from] || n.isolated[to])
 }
 
 // ByPort tells nodes apart that share a host, which may have several names.

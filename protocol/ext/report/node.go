@@ -32,7 +32,23 @@ type Node struct {
 	SlowDisks        []SlowDisk `json:"slowDisks,omitempty"`
 	// HandedOver says which disk has made the broker leave partitions. It is empty once it has returned.
 	HandedOver string `json:"handedOver,omitempty"`
+	// BrokenLinks has at most MaxBrokenLinks of those that a voter knows of.
+	BrokenLinks []BrokenLink `json:"brokenLinks,omitempty"`
 }
+
+// MaxBrokenLinks keeps the reports of several nodes within the limit of a config's value.
+const MaxBrokenLinks = 6
+
+// BrokenLink is the inter-broker listener of a running broker that another does not reach.
+type BrokenLink struct {
+	From    int32  `json:"from"`
+	To      int32  `json:"to"`
+	Address string `json:"address"`
+	Cause   string `json:"cause"`
+}
+
+// Joins reports whether a broker is one of the link's ends.
+func (l BrokenLink) Joins(broker int32) bool { return broker == l.From || broker == l.To }
 
 // SlowDisk is a directory whose writes are waiting for the disk.
 type SlowDisk struct {
