@@ -27,16 +27,18 @@ var fastFailover = []kgo.Opt{
 	kgo.MetadataMaxAge(time.Second), kgo.FetchMaxWait(500 * time.Millisecond), kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond }),
 }
 
-// failoverClients are a producer, and for each node a consumer group and a share group that it
-// coordinates. All use the three partitions of one topic, of which each node leads one.
+// failoverClients are a producer, and for each node a consumer group, a share group and a transactional
+// producer that it coordinates. Each uses the three partitions of a topic, of which each node leads one.
 type failoverClients struct {
 	*trial // without a Cluster, since the nodes may be Kafka's
 	seeds  []string
 
 	mu        sync.Mutex
-	progress  map[flow]int64          // of the groups; it only grows
+	progress  map[flow]int64          // of the groups and transactions; it only grows
 	commits   map[flow]map[int64]bool // the offsets whose commits were acknowledged
 	delivered map[flow]map[int64]bool // by offset, whether a broker has confirmed the acceptance
+
+	transacted []string // the values of the committed transactions
 }
 
 // startFailoverClients returns when all clients have made progress.
@@ -48,6 +50,7 @@ func startFailoverClients(t *testing.T, cl *kgo.Client, seeds []string) *failove
 	}
 	c.interval = 50 * time.Millisecond
 	createLedBy(t, cl, topic, 0, 1, 2)
+	createLedBy(t, cl, transactedTopic, 0, 1, 2)
 	life, end := context.WithCancel(t.Context())
 	t.Cleanup(func() {
 		end()
@@ -56,8 +59,9 @@ func startFailoverClients(t *testing.T, cl *kgo.Client, seeds []string) *failove
 	})
 	var write context.Context
 	write, c.stopWriting = context.WithCancel(life)
+	admin := kadm.NewClient(cl)
 	for node := range int32(len(seeds)) {
-		readers, workers := groupCoordinatedBy(t, cl, "readers", node+1), groupCoordinatedBy(t, cl, "workers", node+1)
+		readers, workers := coordinatedBy(t, admin.FindGroupCoordinators, "readers", node+1), coordinatedBy(t, admin.FindGroupCoordinators, "workers", node+1)
 		createShareGroup(t, cl, workers)
 		for partition := range c.width {
 			committed, accepted := flow{commitFlow, readers, partition}, flow{queueFlow, workers, partition}
@@ -68,6 +72,7 @@ func startFailoverClients(t *testing.T, cl *kgo.Client, seeds []string) *failove
 		}
 		c.startReader(life, t, readers)
 		c.startWorker(life, t, workers)
+		c.startTransactions(life, write, t, coordinatedBy(t, admin.FindTxnCoordinators, "transactions", node+1))
 	}
 	writer := c.open(life, t, "writer", kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	c.writing.Go(func() { c.write(life, write, writer, 0) })
@@ -75,13 +80,13 @@ func startFailoverClients(t *testing.T, cl *kgo.Client, seeds []string) *failove
 	return c
 }
 
-// groupCoordinatedBy returns the name of a group whose coordinator is the node (from 1).
-func groupCoordinatedBy(t *testing.T, cl *kgo.Client, prefix string, node int32) (name string) {
+// coordinatedBy returns a group's name or a transactional ID whose coordinator is the node (from 1).
+func coordinatedBy(t *testing.T, find func(context.Context, ...string) kadm.FindCoordinatorResponses, prefix string, node int32) (name string) {
 	t.Helper()
 	tried := 0
 	sluicetest.Eventually(t, time.Minute, func(ctx context.Context) error {
 		name = fmt.Sprintf("%s-%d", prefix, tried)
-		found := kadm.NewClient(cl).FindGroupCoordinators(ctx, name)[name]
+		found := find(ctx, name)[name]
 		if found.Err == nil && found.NodeID != node {
 			tried++
 			return fmt.Errorf("node %d coordinates %s", found.NodeID, name)
@@ -154,6 +159,72 @@ func (c *failoverClients) startWorker(life context.Context, t *testing.T, group 
 	})
 }
 
+const transactedTopic = "transacted"
+
+// startTransactions starts a producer that writes to all partitions in each transaction. After an error, a new
+// client takes over its ID, as an application would.
+func (c *failoverClients) startTransactions(life, write context.Context, t *testing.T, id string) {
+	f := flow{kind: transactionFlow, group: id}
+	c.mu.Lock()
+	c.progress[f] = 0
+	c.mu.Unlock()
+	transact := func(cl *kgo.Client, value string) error {
+		if err := cl.BeginTransaction(); err != nil {
+			return err
+		}
+		var records []*kgo.Record
+		for partition := range c.width {
+			records = append(records, &kgo.Record{Topic: transactedTopic, Partition: partition, Value: []byte(value)})
+		}
+		if err := cl.ProduceSync(life, records...).FirstErr(); err != nil {
+			return err
+		}
+		return cl.EndTransaction(life, kgo.TryCommit)
+	}
+	c.writing.Go(func() {
+		for sequence := 0; write.Err() == nil; {
+			cl := c.open(life, t, id, kgo.TransactionalID(id), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0))
+			for tick := time.Tick(c.interval); write.Err() == nil; <-tick {
+				sequence++
+				value := fmt.Sprint(id, "/", sequence)
+				if transact(cl, value) != nil {
+					break
+				}
+				c.mu.Lock()
+				c.progress[f]++
+				c.transacted = append(c.transacted, value)
+				c.mu.Unlock()
+			}
+			cl.Close()
+		}
+	})
+}
+
+// judgeTransactions looks for each committed transaction's record in each partition.
+func (c *failoverClients) judgeTransactions(t *testing.T) {
+	t.Helper()
+	type record struct {
+		value     string
+		partition int32
+	}
+	missing := map[record]bool{}
+	for _, value := range c.transacted { // the producers have ended
+		for partition := range c.width {
+			missing[record{value, partition}] = true
+		}
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), progressLimit)
+	defer cancel()
+	cl := c.open(ctx, t, "audit", kgo.ConsumeTopics(transactedTopic), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	defer cl.Close()
+	for len(missing) > 0 && ctx.Err() == nil {
+		cl.PollFetches(ctx).EachRecord(func(r *kgo.Record) { delete(missing, record{string(r.Value), r.Partition}) })
+	}
+	if len(missing) > 0 {
+		c.problem("%d records of committed transactions are lost", len(missing))
+	}
+}
+
 func (c *failoverClients) noteDelivery(f flow, offset int64, confirmed bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -210,6 +281,7 @@ func (c *failoverClients) audit(t *testing.T) (problems []string) {
 	c.awaitDeliveries(t)
 	c.judgeLogsAt(t, c.seeds)
 	c.judgeCommits(t)
+	c.judgeTransactions(t)
 	return c.found()
 }
 

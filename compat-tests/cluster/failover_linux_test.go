@@ -71,6 +71,17 @@ func failoverCells() (cells []cell) {
 		{fault: "cannot send", inject: func(c *failoverCluster, node int) func() {
 			return c.cutLinks(node, func(other int) { c.network.deafen(c.t, other, node) })
 		}},
+		{fault: "link broken", inject: func(c *failoverCluster, node int) func() {
+			c.network.cut(c.t, node, c.next(node))
+			return c.healLink(node)
+		}},
+		{fault: "link broken one way", inject: func(c *failoverCluster, node int) func() {
+			c.network.deafen(c.t, node, c.next(node))
+			return c.healLink(node)
+		}},
+		{fault: "port blocked", inject: func(c *failoverCluster, node int) func() {
+			return c.afterKill(node, c.cutLinks(node, func(other int) { c.network.block(c.t, node, other) }))
+		}},
 		{fault: "disk stalled", inject: func(c *failoverCluster, node int) func() { return c.devices[node].setSpeed(stalled) }},
 		{fault: "disk slow", inject: func(c *failoverCluster, node int) func() {
 			return c.devices[node].setSpeed(speed{flush: time.Second, perMiB: 10 * time.Second})
@@ -82,12 +93,14 @@ func failoverCells() (cells []cell) {
 	}
 	// The election comes last, because its topic would slow the other cells down.
 	return append(cells,
+		cell{fault: "blip of 3 s", controller: true, inject: (*failoverCluster).blip},
 		cell{fault: "all crash, one stays down", controller: true, inject: (*failoverCluster).crashAll},
 		cell{fault: "election of 1,000 partitions", prepare: (*failoverCluster).prepareElection, inject: (*failoverCluster).elect})
 }
 
-// TestFailover prints the table of docs/operate/cluster.md: for how long each fault of one node of
-// three stops writes, a group's commits and a queue. It fails if Sluice loses anything, but not for a gap.
+// TestFailover prints the table of docs/reference/performance.md: for how long each fault among three
+// nodes stops writes, a group's commits, a queue and transactions. It fails if Sluice loses anything, but
+// not for a gap.
 func TestFailover(t *testing.T) {
 	if *matrixBrokers == "" {
 		t.Skip("not asked for: make test-full PART=bench-failover")
@@ -133,7 +146,7 @@ func failoverTable(brokers []string, cells []cell, gaps map[string][flowKinds]ti
 	var table strings.Builder
 	table.WriteString("| fault | node |")
 	for _, broker := range brokers {
-		fmt.Fprintf(&table, " %s: writes | commits | queue |", broker)
+		fmt.Fprintf(&table, " %s: writes | commits | queue | transactions |", broker)
 	}
 	table.WriteString("\n|---|---|" + strings.Repeat("---|", int(flowKinds)*len(brokers)))
 	for _, c := range cells {
@@ -312,7 +325,28 @@ func (c *failoverCluster) cutLinks(node int, cut func(other int)) (undo func()) 
 	return func() { c.network.heal(c.t) }
 }
 
-// afterKill makes a repair kill the node first. A broker uses a failed log directory only after a restart.
+// next returns a plain node other than node, which is the active controller or follows it.
+func (c *failoverCluster) next(node int) int { return (node + 1) % len(c.nodes) }
+
+// healLink restarts both ends, since either may be fenced.
+func (c *failoverCluster) healLink(node int) (undo func()) {
+	return c.afterKill(node, c.afterKill(c.next(node), func() { c.network.heal(c.t) }))
+}
+
+// blip makes all nodes lose each other for 3 s.
+func (c *failoverCluster) blip(int) (undo func()) {
+	c.network.isolate(c.t, 0)
+	c.network.cut(c.t, 1, 2)
+	c.busy = make(chan struct{})
+	time.AfterFunc(3*time.Second, func() {
+		defer close(c.busy)
+		c.network.heal(c.t)
+	})
+	return func() {}
+}
+
+// afterKill makes a repair kill the node first. A broker uses a failed log directory only after a restart,
+// and without one it would wait longer after each fault of its links.
 func (c *failoverCluster) afterKill(node int, repair func()) func() {
 	return func() {
 		c.nodes[node].Kill()

@@ -13,6 +13,7 @@ const (
 	writeFlow flowKind = iota
 	commitFlow
 	queueFlow
+	transactionFlow
 	flowKinds
 )
 
@@ -24,7 +25,7 @@ type flow struct {
 }
 
 func (f flow) String() string {
-	return fmt.Sprintf("%s %s/%d", [flowKinds]string{"writes", "commits", "queue"}[f.kind], f.group, f.partition)
+	return fmt.Sprintf("%s %s/%d", [flowKinds]string{"writes", "commits", "queue", "transactions"}[f.kind], f.group, f.partition)
 }
 
 // A flow that pauses for longer than stallTime has stalled. It has recovered after calmTime without

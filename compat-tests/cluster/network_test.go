@@ -65,6 +65,13 @@ func (n *network) deafen(t *testing.T, node, to int) {
 	n.nodes[node].Run(t, "nft add rule ip cut in ip saddr "+n.ips[to]+" counter drop")
 }
 
+// block makes a node lose what another one sends to its broker port.
+func (n *network) block(t *testing.T, node, from int) {
+	t.Helper()
+	_, port, _ := net.SplitHostPort(n.hosts()[node].Broker())
+	n.nodes[node].Run(t, "nft add rule ip cut in ip saddr "+n.ips[from]+" tcp dport "+port+" counter drop")
+}
+
 // cut keeps two nodes apart in both directions.
 func (n *network) cut(t *testing.T, a, b int) {
 	t.Helper()

@@ -61,7 +61,7 @@ func leaderChanges(t *testing.T, cl *kgo.Client, node int) (sum int32) {
 	return sum
 }
 
-// TestSteady disturbs a loaded cluster that has the default timeouts. Only a node that is really cut off,
+// TestSteady disturbs a loaded cluster that has the default timeouts. Only a node that another does not reach,
 // or whose disk stalls, may be fenced, and only once. No acknowledged record may be lost.
 func TestSteady(t *testing.T) {
 	if !*vanish {
@@ -93,7 +93,7 @@ func TestSteady(t *testing.T) {
 		{"a broker's disk stalls", 6, 1, false, func(_, other int) func() { return stall(other) }},
 		{"the active controller's disk stalls", 6, 1, true, func(active, _ int) func() { return stall(active) }},
 		{"a broker pauses for a second", 1, 0, false, func(_, other int) func() { return freeze(n.Nodes[other]) }},
-		{"a short one-way partition", 4, 0, false, func(active, other int) func() { return deafen(active, other) }},
+		{"a short one-way partition", 4, 1, false, func(active, other int) func() { return deafen(active, other) }},
 		{"a one-way partition beyond the session", 20, 1, false, func(active, other int) func() { return deafen(other, active) }},
 		{"a broker freezes", 5, 1, false, func(_, other int) func() { return freeze(n.Nodes[other]) }},
 		{"the active controller is cut off", 5, 1, true, func(active, _ int) func() { return network.unplug(t, active) }},

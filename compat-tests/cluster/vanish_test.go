@@ -228,3 +228,62 @@ func TestVanish_Clients(t *testing.T) {
 		t.Error(problem)
 	}
 }
+
+// TestVanish_Blip lets all nodes lose each other for 3 s. The clients have their default timeouts, and librdkafka
+// by default has no idempotence, so a closed connection would double its records.
+func TestVanish_Blip(t *testing.T) {
+	if !*vanish {
+		t.Skip("not asked for: make test-full PART=vanish")
+	}
+	programs := installWriters(t)
+	network := newNetwork(t, 3)
+	c := startWithTopic(t, network.hosts())
+	cl := open(t, c.Bootstrap())
+	defer cl.Close()
+	settle(t, cl)
+	blip := &trial{history: newHistory(), client: cl}
+	ctx, stop := context.WithCancel(t.Context())
+	defer blip.writing.Wait()
+	defer stop()
+	franz, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	blip.writing.Go(func() { blip.write(t.Context(), ctx, franz, 0) })
+	for i, program := range programs[:2] { // Java and librdkafka
+		command := append([]string{"env", "REQUEST_TIMEOUT_MS=default", "NOT_IDEMPOTENT=1"}, program...)
+		blip.writing.Go(func() { blip.writeBy(t.Context(), ctx, command, c.Bootstrap(), uint8(i+1)) })
+	}
+	awaitWrites := func() {
+		before := blip.lanes()
+		sluicetest.Until(t, time.Minute, "further records of every writer", func() bool {
+			lanes := blip.lanes()
+			maps.DeleteFunc(lanes, func(l lane, number int32) bool { return number < before[l]+1000 })
+			return len(lanes) == 3*partitions
+		})
+	}
+	for range 5 {
+		awaitWrites()
+		network.isolate(t, 0)
+		network.cut(t, 1, 2)
+		time.Sleep(3 * time.Second)
+		network.heal(t)
+	}
+	awaitWrites()
+	stop()
+	blip.writing.Wait()
+
+	blip.judgeLogsAt(t, c.Bootstrap())
+	for _, problem := range blip.found() {
+		t.Error(problem)
+	}
+	metadata, err := kadm.NewClient(cl).Metadata(t.Context(), topic)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, p := range metadata.Topics[topic].Partitions {
+		if p.LeaderEpoch != 0 {
+			t.Errorf("partition %d has changed its leader %d times", p.Partition, p.LeaderEpoch)
+		}
+	}
+}

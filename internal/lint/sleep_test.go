@@ -30,7 +30,7 @@ var allowedSleeps = map[string]int{
 	"compat-tests/cluster/hundred_test.go":          1, // a measurement without faults
 	"compat-tests/cluster/mirror_linux_test.go":     2, // the pace of a producer, and the injected delay of a packet
 	"compat-tests/cluster/steady_linux_test.go":     2, // the durations of the disturbances
-	"compat-tests/cluster/vanish_test.go":           2, // the quiet time before a fault, and the start of a measurement
+	"compat-tests/cluster/vanish_test.go":           3, // the quiet time before a fault, the start of a measurement, and a blip
 	"compat-tests/cluster/nemesis_test.go":          1, // the random duration of an injected fault
 	"compat-tests/cluster/sqs_ledger_test.go":       2, // the pace of the clients' requests and retries
 	"compat-tests/queues/pace_test.go":              1, // the duration of a job

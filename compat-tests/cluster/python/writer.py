@@ -36,7 +36,7 @@ timeouts = {"request.timeout.ms": 5000, "socket.timeout.ms": 6000}
 if timeout_ms := os.environ.get("REQUEST_TIMEOUT_MS"):
     timeouts = {} if timeout_ms == "default" else dict.fromkeys(timeouts, int(timeout_ms))
 producer = Producer(login | timeouts | {
-    "bootstrap.servers": bootstrap, "enable.idempotence": True, "acks": "all", "message.timeout.ms": 0,
+    "bootstrap.servers": bootstrap, "enable.idempotence": "NOT_IDEMPOTENT" not in os.environ, "acks": "all", "message.timeout.ms": 0,
     "linger.ms": 0, "reconnect.backoff.max.ms": 500, "topic.metadata.refresh.fast.interval.ms": 100, "log_level": 3,
 })
 numbers = [0] * partitions
