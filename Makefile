@@ -69,7 +69,7 @@ OUTSIDE_BROKER = $(call patterns,$(WITH_ADDONS) client...)
 BROKER_PACKAGES = $(filter-out $(OUTSIDE_BROKER),$(shell go list ./...))
 
 # The broker's longest models and tables of faults. `make test` leaves them to `make test-all`, unless it gets PACKAGES or RUN.
-SIMULATED_FAULTS := (AcceptedGap|CrashOfAll|LostReplica|Scrubber|SickDisk|SilentWorkers)_|DamageMatrix|FullDisk_CanBeFreed|Clean_CrashAnywhere
+SIMULATED_FAULTS := (AcceptedGap|CrashOfAll|LostReplica|NetworkFault|Scrubber|SickDisk|SilentWorkers)_|DamageMatrix|FullDisk_CanBeFreed|Clean_CrashAnywhere
 SIMULATIONS := Test($(SIMULATED_FAULTS)|(Consumer_|PowerFailures_|Queue|Streams_)Model|LookAhead_)
 simulation_files = $(shell grep -rlE --include '*_test.go' '^func $(SIMULATIONS)' broker internal protocol replication storage)
 SIMULATION_PACKAGES = $(filter $(call patterns,$(patsubst %/,%,$(dir $(simulation_files)))),$(BROKER_PACKAGES))
