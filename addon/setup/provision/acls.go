@@ -126,7 +126,11 @@ type namedPrincipal struct {
 }
 
 // principalsOf includes the users without any ACL, or the removal of a user's last entry would keep its access.
+// A declaration without the section leaves all ACLs to others.
 func principalsOf(f *setup.File) (named []namedPrincipal) {
+	if f.ACLs == nil {
+		return nil
+	}
 	seen := map[string]bool{}
 	add := func(place setup.Place, principal string) {
 		if !seen[principal] {
@@ -149,7 +153,7 @@ func (p *planner) surplusACLs(onCluster bool) func(context.Context, namedPrincip
 		principal := a.principal
 		existing, err := p.aclsOf(ctx, principal)
 		if err != nil {
-			return p.unlessWithoutACLs(err)
+			return ignore(err, kerr.SecurityDisabled) // without an authorizer, a user has no ACLs
 		}
 		var surplus []acl.Binding
 		for _, bindings := range existing {
@@ -165,15 +169,6 @@ func (p *planner) surplusACLs(onCluster bool) func(context.Context, namedPrincip
 		p.deleteACLs(a.Place, surplus)
 		return nil
 	}
-}
-
-// unlessWithoutACLs drops an error of reading the ACLs that shows that the files cannot have granted any: the cluster
-// has no authorizer, or the files have no ACL and the login may not even describe one.
-func (p *planner) unlessWithoutACLs(err error) error {
-	if len(p.file.ACLs) == 0 && !p.ReplaceACLs {
-		err = ignore(err, kerr.ClusterAuthorizationFailed)
-	}
-	return ignore(err, kerr.SecurityDisabled)
 }
 
 // deleteACLs takes some ACLs of one principal.

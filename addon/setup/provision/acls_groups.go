@@ -1,13 +1,15 @@
 package provision
 
 // A user stays in the files under users when its last ACL goes, but a group of users has no such place. So a
-// declaration also states which groups may use its topics, and an ALLOW of any other is surplus.
+// declaration with ACLs also states which groups may use its topics, and an ALLOW of any other is surplus.
 
 import (
 	"context"
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/addon/setup"
 	"sluice/client/access"
@@ -53,7 +55,7 @@ func isForAll(b acl.Binding) bool { return b.Pattern == acl.Literal && b.Name ==
 // unnamedGroups plans the ACLs on the file's topics of the groups that it does not name.
 func (p *planner) unnamedGroups(ctx context.Context) error {
 	topics := p.topicPlaces()
-	if len(topics.names) == 0 {
+	if p.file.ACLs == nil || len(topics.names) == 0 {
 		return nil
 	}
 	filter := acl.Everything()
@@ -61,7 +63,7 @@ func (p *planner) unnamedGroups(ctx context.Context) error {
 	var all []acl.Binding
 	err := p.retry(ctx, func(ctx context.Context) (err error) {
 		all, err = access.DescribeACLs(ctx, p.Kafka, filter)
-		return p.unlessWithoutACLs(err)
+		return ignore(err, kerr.SecurityDisabled)
 	})
 	if err != nil {
 		return err

@@ -77,7 +77,8 @@ func TestApply_AUserWithoutEntriesHasNoRights(t *testing.T) {
 		const bob = "users: [{name: bob, password-env: PASSWORD_BOB}]\n"
 		w := startProvisioned(t, 1, "")
 		w.apply(bob + "acls: [{user: bob, allow: read, topics: a}, {user: ann, deny: read, topics: pay, prefixed: true}]")
-		for _, section := range []string{"", "acls:", "acls: []"} {
+		w.equal(w.apply(bob), "")
+		for _, section := range []string{"acls:", "acls: []"} {
 			_, err := w.plan(bob + section)
 			w.Contains(err, "f:1: User:bob keeps ALLOW READ on TOPIC a")
 		}
@@ -97,7 +98,8 @@ func TestApply_AGroupThatLeavesTheFilesLosesTheirTopics(t *testing.T) {
 		for _, gone := range []string{"topics: payroll", "topics: jobs", "topics: dlq.jobs"} {
 			w.replaceACLs = false
 			w.apply(declared + `acls: [{user: "Group:auditors", allow: read, ` + gone + "}]")
-			_, err := w.plan(declared)
+			w.equal(w.apply(declared), "")
+			_, err := w.plan(declared + "acls: []")
 			w.Contains(err, "Group:auditors keeps ALLOW READ")
 			const renamed = declared + `acls: [{user: "Group:audit", allow: write, topics: other}]`
 			_, err = w.plan(renamed)
@@ -120,7 +122,7 @@ func TestApply_DeletesThePrefixOfAGroupOnlyIfAFileNamesIt(t *testing.T) {
 		w := startProvisioned(t, 1, "")
 		w.apply(declared + `acls: [{user: "Group:auditors", allow: read, topics: pay, prefixed: true}]`)
 		w.replaceACLs = true
-		_, err := w.plan(declared)
+		_, err := w.plan(declared + "acls: []")
 		w.Contains(err, "Group:auditors keeps ALLOW READ on TOPIC prefix pay, although no file names that group; that reaches beyond")
 		w.equal(w.apply(declared+`acls: [{user: "Group:auditors", allow: []}]`), "delete acl Group:auditors: ALLOW READ on TOPIC prefix pay")
 	})
