@@ -129,24 +129,8 @@ func (o *op) admitToShare(cfg *ShareConfig, req *ShareHeartbeatRequest) (*shareG
 	case epoch > joinEpoch && epoch != at.MemberEpoch && epoch != at.PreviousMemberEpoch:
 		return nil, errorf(kerr.FencedMemberEpoch, fenced+", and it does not match the previous member epoch (%d)"+rejoin,
 			"smaller", epoch, at.MemberEpoch, at.PreviousMemberEpoch)
-	case cfg.Queue && epoch != leaveEpoch && g.isStray(o, req.SubscribedTopicNames):
-		return nil, errorf(kerr.InvalidRequest, "Group %s is a queue, and the subscription has none of its topics. "+
-			"Use another group, or subscribe to one of the queue's topics too.", req.GroupID)
 	}
 	return g, nil
-}
-
-// isStray reports whether a subscription has only other topics than the group. Admitting it to a queue would make
-// the queue hold their records for ever, after one fetch with a mistaken group ID.
-func (g *shareGroup) isStray(o *op, subscribed []string) (stray bool) {
-	for id := range g.partitions.all() {
-		t, exists := o.topics.ByID(id)
-		if exists && slices.Contains(subscribed, t.Name) {
-			return false
-		}
-		stray = stray || exists
-	}
-	return stray && len(subscribed) > 0
 }
 
 // putMember adds or updates the sender and returns the event that needs a rebalance, if any.

@@ -164,20 +164,3 @@ func TestShare_OnlyAQueueGivesAWorkerFurtherPartitions(t *testing.T) {
 
 	}
 }
-
-func TestShare_AQueueRefusesASubscriptionWithoutItsTopics(t *testing.T) {
-	for _, isQueue := range []bool{false, true} {
-		h, cfg := newConsumerHarness(t), defaultShareConfig("")
-		h.skipReplayLaw, cfg.Queue = true, isQueue
-		h.env.Share = func(string) ShareConfig { return cfg }
-		h.reload()
-		for i, topics := range [][]string{{topicA}, {"other"}, {"other", topicA}} {
-			request := &kmsg.ShareGroupHeartbeatRequest{GroupID: "g", MemberID: fmt.Sprint(i), SubscribedTopicNames: topics}
-			response, _, effects := h.m.ShareHeartbeat(h.nowMs, &ShareHeartbeatRequest{ShareGroupHeartbeatRequest: request})
-			h.apply(effects)
-			if refused := response.ErrorCode != 0; refused != (isQueue && i == 1) {
-				t.Errorf("%v, for a queue %t: error code %d", topics, isQueue, response.ErrorCode)
-			}
-		}
-	}
-}

@@ -289,24 +289,20 @@ func TestRetention_WarnsOfADelayThatItCutsShort(t *testing.T) {
 	})
 }
 
-func TestRetention_AStrayFetchHoldsNoTopic(t *testing.T) {
+func TestRetention_AStrayFetchLocksOutNoWorker(t *testing.T) {
 	t.Parallel()
-	for _, topic := range []string{"", "events"} {
-		brokertest.Run(t, 1, func(w *brokertest.Cluster) {
-			w.CreateQueue(queue.Spec{Name: "q", Topic: topic})
-			for _, other := range []string{"stray", "added"} {
-				w.CreateTopic(other, 1)
-				w.Send(other, "record")
-			}
-			stray := w.Worker("q", "stray")
-			w.Pass(10 * time.Second)
-			stray.Close()
-			both := w.Client(kgo.ShareGroup("q"), kgo.ConsumeTopics("added", cmp.Or(topic, "q")), kgo.FetchMaxWait(100*time.Millisecond))
-			w.Pass(10 * time.Second)
-			w.Take(both, "record", kgo.AckRelease)
-			both.Close()
-			w.Equal([]int64{startAfter(w, 2*week, "stray"), startAfter(w, time.Second, "added")}, "[1 0]")
-			w.Take(w.Worker("q", "added"), "record", kgo.AckAccept)
-		})
-	}
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q", Partitions: 1})
+		w.Send("q", "job")
+		w.CreateTopic("other", 1)
+		w.Send("other", "record")
+		w.Must(w.Queues.DeleteProgress(w.Context(), "q"))
+		stray := w.Worker("q", "other")
+		w.Take(stray, "record", kgo.AckAccept)
+		stray.Close()
+		worker := w.Worker("q", "q")
+		w.Take(worker, "job", kgo.AckRelease)
+		worker.Close()
+		w.Equal(startAfter(w, 2*week, "q"), "0")
+	})
 }
