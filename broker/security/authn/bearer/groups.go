@@ -31,7 +31,12 @@ func groupsIn(claims map[string]any, claim string) (*acl.Groups, error) {
 	if err != nil {
 		return nil, err
 	}
-	return acl.NewGroups(names...)
+	groups, err := acl.NewGroups(names...)
+	hasParts := slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, acl.Doubtful("")) })
+	if err != nil && hasParts && len(names) > acl.MaxGroups {
+		return nil, fmt.Errorf("%w; each run of the parts of a name that looks like a list counts as a group", err)
+	}
+	return groups, err
 }
 
 func namesIn(value any, claim string) (names []string, _ error) {
@@ -73,7 +78,7 @@ func namesIn(value any, claim string) (names []string, _ error) {
 
 var (
 	spaces         = regexp.MustCompile(` +`)
-	listSeparators = regexp.MustCompile(`\s*[,;|\n\t]\s*| +\B`) // the last precedes a path
+	listSeparators = regexp.MustCompile(`\s*[,;|\n\t]\s*| +/`) // the last begins a path
 )
 
 // maxParts keeps the runs of one text's parts within acl.MaxGroups.
@@ -85,6 +90,11 @@ func withParts(text string, separators *regexp.Regexp) ([]string, error) {
 	gaps := separators.FindAllStringIndex(text, maxParts)
 	if len(gaps) == maxParts {
 		return nil, joinedError(text)
+	}
+	for _, gap := range gaps {
+		if text[gap[1]-1] == '/' { // it belongs to the path
+			gap[1]--
+		}
 	}
 	gaps = slices.Concat([][]int{{0, 0}}, gaps, [][]int{{len(text), len(text)}})
 	names := []string{text}

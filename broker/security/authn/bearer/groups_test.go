@@ -1,6 +1,7 @@
 package bearer
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -24,6 +25,8 @@ func TestGroupsIn_AnAmbiguousNameEscapesNoDeny(t *testing.T) {
 		{[]any{"Sales, EMEA"}, "Sales, EMEA", true, true},
 		{[]any{"Sales Managers"}, "Sales", false, false},
 		{[]any{"Sales Managers, EMEA"}, "Sales", false, false},
+		{[]any{"ext & partners, EU"}, "ext", false, false},
+		{[]any{"ext & partners, EU"}, "ext & partners", false, true},
 	} {
 		groups, err := groupsIn(map[string]any{"groups": c.claim}, "groups")
 		if err != nil {
@@ -42,6 +45,19 @@ func TestGroupsIn_AnAmbiguousNameEscapesNoDeny(t *testing.T) {
 	}
 	if _, err := groupsIn(map[string]any{"groups": strings.Repeat("a ", maxParts)}, "groups"); err == nil {
 		t.Error("took a string with too many parts")
+	}
+}
+
+func TestGroups_PartsCountTowardsTheLimit(t *testing.T) {
+	for count, refused := range map[int]bool{333: false, 334: true} {
+		var claim []any
+		for i := range count {
+			claim = append(claim, fmt.Sprintf("Sales%d, West%[1]d - EU%[1]d (RW)", i))
+		}
+		_, err := groupsIn(map[string]any{"groups": claim}, "groups")
+		if (err != nil) != refused || refused && !strings.Contains(err.Error(), "parts of a name") {
+			t.Errorf("%d groups: %v", count, err)
+		}
 	}
 }
 
