@@ -47,7 +47,7 @@ func (l layers) explain() string {
 		span(limits.RetentionMs), waits[limits.WaitsForQueues])
 	add(limits.RetentionMs >= 0 && !limits.RetainsFromWrite, "%s after its timestamp (%s), %s", span(limits.RetentionMs), source("retention.ms"), waits[limits.WaitsForQueues])
 	add(limits.FinishedMs > 0, "%s after its timestamp (%s), %s", span(limits.FinishedMs), source(queuewire.KeepFinishedMs), waits[true])
-	add(limits.bytes >= 0, "when its partition exceeds %s (%s), %s", units.FormatSize(float64(limits.bytes)), source("retention.bytes"), waits[limits.SizeWaits])
+	add(limits.bytes >= 0, "when its partition exceeds %s (%s), %s", units.FormatSize(float64(limits.bytes)), source("retention.bytes"), waits[!limits.SizeRemoves(true)])
 	add(strings.EqualFold(own[queuewire.DeleteOnAck], "true"), "once every group has finished it (delete on ack)")
 	add(limits.compacts, "when a later one has its key (compaction)")
 	if len(causes) == 0 {

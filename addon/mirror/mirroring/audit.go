@@ -256,6 +256,7 @@ func (p *pass) auditGroups(ctx context.Context, here, there clusterGroups, logs 
 		if len(a.Source)+len(a.Local) == 0 {
 			continue
 		}
+		a.QueueOnlyHere = len(a.Source) == 0 && p.isQueueOnlyHere(ctx, g)
 		_, a.RunsHere = plan.Ahead(within(here.positions[g], p.stored.hasMoved), there.positions[g])
 		var unknownThere, unknownHere error
 		result.activeThere[g.Name], a.ActiveThere, unknownThere = there.activity(ctx, p.source, g, has)

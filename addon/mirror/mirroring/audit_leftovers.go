@@ -63,7 +63,11 @@ func (p *pass) auditLeftoverGroups(ctx context.Context, writable func(topic stri
 		return []status.Finding{uncompared("the groups here", atSource(err))}
 	}
 	for _, g := range groups {
-		if !there.denied[g] && len(there.positions[g]) == 0 {
+		switch {
+		case there.denied[g] || len(there.positions[g]) > 0:
+		case p.isQueueOnlyHere(ctx, g):
+			found = append(found, plan.QueueOnlyHere(g.Name))
+		default:
 			found = append(found, plan.GroupOnlyHere(g.Name))
 		}
 	}

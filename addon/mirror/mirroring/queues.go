@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/addon/mirror/plan"
+	"sluice/protocol/ext/queuewire"
 	"sluice/replication/metadata"
 )
 
@@ -53,7 +54,12 @@ func (p *pass) noteLocalQueues(ctx context.Context) {
 func (p *pass) dropDeletedQueues(ctx context.Context, seenBefore map[plan.Group]plan.Positions) {
 	for _, g := range slices.SortedFunc(maps.Keys(seenBefore), plan.Group.Compare) {
 		if g.Share && p.memory.seen[g] == nil && !p.excludes(g.Name) && !p.stored.movedGroups()[g.Name] && p.isDeletedAlone(ctx, g.Name, topicsOf(seenBefore[g])) {
-			p.check("group "+g.Name, p.dropQueue(ctx, g, seenBefore[g]))
+			// A forced stop would otherwise set a later queue of that name back to these offsets.
+			p.memory.checkpoints.ForgetGroup(g)
+			p.memory.fallback.ForgetGroup(g)
+			if !p.check("group "+g.Name, p.dropQueue(ctx, g, seenBefore[g])) {
+				p.memory.seen[g] = seenBefore[g] // or no later pass would try again
+			}
 		}
 	}
 }
@@ -70,6 +76,16 @@ func (p *pass) isDeletedAlone(ctx context.Context, group string, topics []string
 	stored, _ := p.store.groups.Get(ctx, group) // after an error the queue stays, and the audit names it
 	theirs := p.sourceConfigs(ctx, kmsg.ConfigResourceTypeGroupConfig, []string{group})[group]
 	return stored != nil && theirs.err == nil && len(theirs.configs) == 0
+}
+
+// isQueueOnlyHere reports whether a group is a queue here, and has no configs on the source. A queue that the source
+// has not started lacks only its offsets there, and must not be deleted with its topics.
+func (p *pass) isQueueOnlyHere(ctx context.Context, g plan.Group) bool {
+	if !g.Share || p.image.Configs(metadata.ConfigResource{Type: metadata.GroupResource, Name: g.Name})[queuewire.Enable] != "true" {
+		return false
+	}
+	theirs := p.sourceConfigs(ctx, kmsg.ConfigResourceTypeGroupConfig, []string{g.Name})[g.Name]
+	return theirs.err == nil && len(theirs.configs) == 0
 }
 
 // dropQueue begins with the offsets, which fails while the queue has workers here.

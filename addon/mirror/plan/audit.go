@@ -241,6 +241,8 @@ type GroupAudit struct {
 	RunsHere bool
 	// Denied means that the source refuses to show the group. WasCopied means that it has shown it before.
 	Denied, WasCopied bool
+	// QueueOnlyHere means that it is a queue that the source lacks.
+	QueueOnlyHere bool
 }
 
 // Findings compares the group. firsts has the first offset of each partition that the source has, and that the
@@ -254,6 +256,8 @@ func (g GroupAudit) Findings(logs Logs, firsts map[topicpartition.Name]int64) (f
 		return []status.Finding{status.Missing.Found(subject, "is now hidden from the mirror's login, so its last offsets are unknown").Losing("hidden")}
 	case g.Denied:
 		return []status.Finding{status.Hidden.Found(subject, "has offsets here, and the source does not say whether it has any")}
+	case g.QueueOnlyHere:
+		return []status.Finding{QueueOnlyHere(g.Name)}
 	case len(g.Source) == 0:
 		return []status.Finding{GroupOnlyHere(g.Name)}
 	}

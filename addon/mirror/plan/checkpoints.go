@@ -54,6 +54,13 @@ func (c *Checkpoints) Advance(newest Checkpoint, logs Logs) {
 	}
 }
 
+// ForgetGroup drops the positions of a deleted group, whose name another may take.
+func (c *Checkpoints) ForgetGroup(g Group) {
+	for _, one := range append([]Checkpoint{c.Released}, c.held...) {
+		delete(one.Positions, g)
+	}
+}
+
 // Forget drops the positions in a topic whose offsets other records will take.
 func (c *Checkpoints) Forget(topic string) {
 	for _, one := range append([]Checkpoint{c.Released}, c.held...) {

@@ -44,6 +44,13 @@ func (f *Fallback) Forget(topic string) {
 	}
 }
 
+// ForgetGroup is that of Checkpoints.
+func (f *Fallback) ForgetGroup(g Group) {
+	for _, one := range []Checkpoint{f.covered, f.candidate, f.released} {
+		delete(one.Positions, g)
+	}
+}
+
 func (f *Fallback) applies() bool {
 	passed := f.released.At - f.covered.At
 	return f.covered.Positions != nil && passed > 0 && passed <= MaxSetBack

@@ -104,3 +104,16 @@ func TestFallback_PromisesNothingWithoutAnEarlierOffset(t *testing.T) {
 		}
 	}
 }
+
+func TestForgetGroup_LeavesNoOffsetForALaterGroupOfItsName(t *testing.T) {
+	f := fallbackAfter(release{at: time.Second, offset: 1}, release{at: time.Minute, offset: 2, end: 1})
+	c := Checkpoints{Released: Checkpoint{Positions: map[Group]Positions{processor: {inputTopic: {Offset: 1}}}}}
+	c.held = []Checkpoint{{Positions: maps.Clone(c.Released.Positions)}}
+	f.ForgetGroup(processor)
+	c.ForgetGroup(processor)
+	for i, one := range []Checkpoint{f.covered, f.candidate, f.released, c.Released, c.held[0]} {
+		if one.Positions == nil || len(one.Positions) > 0 {
+			t.Errorf("checkpoint %d has %v", i, one.Positions)
+		}
+	}
+}

@@ -26,6 +26,11 @@ func GroupOnlyHere(name string) status.Finding {
 	return onlyHere("group "+name, "has offsets only here", "sluice group delete", name)
 }
 
+// QueueOnlyHere returns the finding for a queue that the source lacks. Deleting only its group would leave the queue.
+func QueueOnlyHere(name string) status.Finding {
+	return onlyHere("group "+name, "is a queue only here", "sluice queue delete", name)
+}
+
 // SchemaOnlyHere returns the finding for a version that the source's registry lacks.
 func SchemaOnlyHere(subject string, version int) status.Finding {
 	detail := fmt.Sprintf("has a version %d only here, which halts the mirror if the source uses its number or ID", version)

@@ -16,6 +16,7 @@ import (
 	"sluice/broker/assembly/broker"
 	"sluice/client"
 	"sluice/client/queue"
+	"sluice/client/retention"
 	"sluice/protocol/ext/mirror"
 	"sluice/protocol/ext/mirror/definition"
 	"sluice/protocol/ext/queuewire"
@@ -245,6 +246,66 @@ func TestMirror_DeletesAQueueThatTheSourceHasDeletedWithoutItsTopic(t *testing.T
 		l.Equal(listed.Groups(), "[here own unstarted]")
 		l.switchOver(mirrors.Stop{Force: true})
 		l.CreateQueue(queue.Spec{Name: "deleted", Topic: "events"})
+	})
+}
+
+func TestMirror_DeletesAQueueOnceItsWorkersHereHaveLeft(t *testing.T) {
+	t.Parallel()
+	runMirror(t, 1, func(l mirrorLink) {
+		l.source.CreateTopic("events", 1)
+		for _, name := range []string{"q", "unstarted"} {
+			l.source.CreateQueue(queue.Spec{Name: name, Topic: "events"})
+		}
+		l.source.Send("events", "a")
+		l.create(".*")
+		l.Pass(20 * time.Second)
+		worker := l.Worker("q", "events")
+		l.Take(worker, "a", kgo.AckAccept)
+		l.Must(l.source.Queues.Delete(l.Context(), "q"))
+		l.Must(l.source.Queues.DeleteProgress(l.Context(), "unstarted"))
+		l.Pass(time.Minute)
+		findings := l.verify(false).Findings
+		l.Contains(findings, "`sluice queue delete q`")
+		l.Contains(findings, "`sluice group delete unstarted`")
+		worker.Close()
+		l.Pass(time.Minute)
+		listed, err := l.Admin.ListGroups(l.Context())
+		l.Must(err)
+		l.Equal(listed.Groups(), "[unstarted]")
+	})
+}
+
+func TestMirror_AForcedStopGivesAQueueNoOffsetOfItsPredecessor(t *testing.T) {
+	t.Parallel()
+	runMirror(t, 1, func(l mirrorLink) {
+		spec := queue.Spec{Name: "q", Topic: "events"}
+		l.source.CreateTopic("events", 1)
+		l.source.CreateTopic("halted", 1)
+		l.source.CreateQueue(spec)
+		l.source.Send("events", "a", "b", "c")
+		l.create(".*")
+		l.Pass(20 * time.Second)
+		l.Must(l.source.Admin.DeleteTopic(l.Context(), "halted"))
+		l.source.CreateTopic("halted", 1)
+		l.source.Send("halted", "second")
+		l.Must(l.source.Queues.Delete(l.Context(), "q"))
+		l.Pass(20 * time.Second)
+		l.source.CreateQueue(spec)
+		l.source.Send("events", "d")
+		l.Pass(time.Minute)
+		l.switchOver(mirrors.Stop{Force: true})
+		l.Take(l.Worker("q", "events"), "d", kgo.AckAccept)
+	})
+}
+
+func TestMirror_TheSizeLimitOfAQueuesCopyIsSaidToWait(t *testing.T) {
+	t.Parallel()
+	runMirror(t, 1, func(l mirrorLink) {
+		l.source.Set(kmsg.ConfigResourceTypeBroker, "", "log.retention.bytes", "50000000")
+		l.source.CreateQueue(queue.Spec{Name: "q", Partitions: 1})
+		l.create(".*")
+		l.Pass(time.Minute)
+		l.Contains(retention.Explain(l.Context(), l.Kafka, "q")["q"], "retention.bytes), once every queue has finished it")
 	})
 }
 
