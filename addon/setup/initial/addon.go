@@ -10,9 +10,11 @@ import (
 	"net"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
 	"go.uber.org/zap"
 
 	"sluice/addon/registry"
+	"sluice/addon/registry/schemas"
 	"sluice/addon/setup"
 	"sluice/addon/setup/provision"
 	"sluice/broker/addon"
@@ -36,19 +38,26 @@ func load(l addon.Launch) (addon.Definition, error) {
 	if err != nil || file == nil {
 		return d, err
 	}
-	on := func(n addon.Node) *onNode { return &onNode{node: n, env: n.Host().Environment(), file: file} }
-	d.Parts = func(n addon.Node) addon.Parts { return addon.Parts{Prepare: on(n).prepare} }
-	d.Controls.Reset = func(ctx context.Context, n addon.Node) error { return on(n).apply(ctx, "") }
+	d.Parts = func(n addon.Node) addon.Parts { return addon.Parts{Prepare: newOnNode(n, file).prepare} }
+	d.Controls.Reset = func(ctx context.Context, n addon.Node) error { return newOnNode(n, file).apply(ctx, "") }
 	// A new round writes the file's records also to the topics that have had records.
-	d.Controls.Clear = func(ctx context.Context, n addon.Node) error { return on(n).apply(ctx, rand.Text()) }
+	d.Controls.Clear = func(ctx context.Context, n addon.Node) error { return newOnNode(n, file).apply(ctx, rand.Text()) }
 	return d, nil
 }
 
 // onNode is the add-on in one run of a node.
 type onNode struct {
-	node addon.Node
 	env  addon.Environment
 	file *setup.File
+	// clients act as a super user. The caller closes the first. The second is nil without a registry.
+	clients func(context.Context) (*kgo.Client, *schemas.Client, error)
+}
+
+func newOnNode(n addon.Node, file *setup.File) *onNode {
+	clients := func(ctx context.Context) (*kgo.Client, *schemas.Client, error) {
+		return registry.OperatorClients(ctx, n, ClientID)
+	}
+	return &onNode{env: n.Host().Environment(), file: file, clients: clients}
 }
 
 func (a *onNode) prepare(ctx context.Context) error {
@@ -65,7 +74,7 @@ func isDialError(err error) bool {
 }
 
 func (a *onNode) apply(ctx context.Context, seedRound string) error {
-	kafka, subjects, err := registry.OperatorClients(ctx, a.node, ClientID)
+	kafka, subjects, err := a.clients(ctx)
 	if err != nil {
 		return err
 	}

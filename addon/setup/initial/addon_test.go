@@ -22,7 +22,7 @@ func TestPrepare_RetriesOnlyAFailedDial(t *testing.T) {
 	for refusals, want := range map[int]error{0: mistake, 3: mistake, 1_000_000: refused} {
 		synctest.Test(t, func(t *testing.T) {
 			attempts := 0
-			a := Addon{env: addon.Environment{Static: &config.Broker{IsBroker: true}}, file: new(setup.File)}
+			a := onNode{env: addon.Environment{Static: &config.Broker{IsBroker: true}}, file: new(setup.File)}
 			a.clients = func(context.Context) (*kgo.Client, *schemas.Client, error) {
 				attempts++
 				if attempts <= refusals {
