@@ -81,6 +81,9 @@ func (n *Node) actOnPulses(d liveness.Decision) {
 		if slices.ContainsFunc(d.Fenced, unfenced) {
 			n.controller.FenceExcluded()
 		}
+		if d.Resign {
+			n.controller.StepDown()
+		}
 		if n.role == nil || !n.ready.Load() { // a stop must complete its requests
 			return
 		}

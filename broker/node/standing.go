@@ -8,6 +8,7 @@ import (
 
 	"sluice/broker/node/diskwatch"
 	"sluice/broker/node/liveness"
+	"sluice/replication/replica"
 )
 
 // standing is how far the broker takes part in the cluster.
@@ -36,7 +37,7 @@ func (n *Node) changeStanding(change func(*standing)) {
 	s := &n.acting.standing
 	change(s)
 	if n.hasStarted.Load() && n.role != nil {
-		n.replicas.SetYielding(s.disks == diskwatch.Yield || s.verdict.Yield)
+		n.replicas.SetYielding(replica.Yielding{Leaves: s.disks == diskwatch.Yield || s.verdict.Yield, Resigns: s.verdict.Yield})
 		n.setGate(s)
 		n.registration.WantFence(s.disks == diskwatch.Leave || s.portTaken)
 	}

@@ -76,8 +76,8 @@ func (c *Controller) open() error {
 	c.options.Machine.CurrentVoters = c.currentVoters
 	if c.options.Watcher != nil {
 		c.options.Machine.Excluded = c.options.Watcher.Excluded
+		c.options.Machine.HasEnded = c.hasEnded
 	}
-	c.options.Machine.OverdueMs = c.options.ProbeAfterMs
 	c.options.Machine.KRaft = kraft{c}
 	c.machine = metadata.NewMachine(c.options.Machine)
 	if err := c.discardDiverged(); err != nil {

@@ -7,10 +7,10 @@ import (
 	"sluice/replication/transport"
 )
 
-// StepDown makes an active controller whose disk has stalled or is too slow resign. It does not block,
+// StepDown makes an active controller resign, as when its disk has stalled. It does not block,
 // and acts once in each epoch. Do not call it during or after Close.
 //
-// Run's goroutine is probably waiting for that disk, so StepDown tells the other voters itself. That
+// Run's goroutine may be waiting for that disk, so StepDown tells the other voters itself. That
 // is safe at any time: it only makes them begin an election before their fetch timeout.
 func (c *Controller) StepDown() {
 	view, self := c.leader.Load(), quorum.NodeID(c.options.Machine.NodeID)

@@ -17,6 +17,8 @@ type Watcher interface {
 	SetVoters(voters []transport.Node)
 	// Excluded returns the brokers that must be fenced at this moment.
 	Excluded() []metadata.Exclusion
+	// Hears reports whether a run of a broker has shown lately that it goes on.
+	Hears(metadata.BrokerID, metadata.BrokerEpoch) bool
 }
 
 // FenceExcluded makes an active controller fence the brokers that Options.Watcher reports. It does not
@@ -50,6 +52,11 @@ func (c *Controller) fenceExcluded() error {
 		}
 	}
 	return nil
+}
+
+// hasEnded needs both signs. A heartbeat is overdue after a pause of a quarter of a second, and Kafka sends no pulses.
+func (c *Controller) hasEnded(b *metadata.Broker, silentMs int64) bool {
+	return c.options.ProbeAfterMs > 0 && silentMs >= c.options.ProbeAfterMs && !c.options.Watcher.Hears(b.ID, b.Epoch)
 }
 
 // reportVoters tells the watcher if the voters or their addresses have changed.

@@ -42,8 +42,10 @@ type Stakes struct {
 	// no measure: with a stalled metadata log, it does not see that it has joined one.
 	Replaceable bool
 	Needed      bool // a partition cannot be written without it, and its directory is not lost
-	Empty       bool // it has no replica
-	Others      int  // the active brokers that are able
+	// Repairable means that another replica could lead one of its partitions, and enough could then catch up.
+	Repairable bool
+	Empty      bool // it has no replica
+	Others     int  // the active brokers that are able
 }
 
 // Stakes counts only on the other brokers for which able holds. minInSync returns a topic's
@@ -66,9 +68,14 @@ func (i *Image) Stakes(broker BrokerID, minInSync func(topic string) int, able f
 				continue
 			}
 			s.Empty = false
-			if isr.WritableWithout(p.ISR, i.Minimum(p, configured), leaves) {
+			minimum := i.Minimum(p, configured)
+			repairable := isr.WritableWithout(p.Replicas, minimum, leaves) && isr.WritableWithout(slices.Concat(p.ISR, p.ELR), 1, leaves)
+			s.Repairable = s.Repairable || repairable
+			switch {
+			case isr.WritableWithout(p.ISR, minimum, leaves):
 				s.Replaceable = true
-			} else if lost == nil || !lost(p.Directories[at]) {
+			case repairable && len(p.ISR) < minimum: // it cannot be written with the broker either
+			case lost == nil || !lost(p.Directories[at]):
 				s.Needed = true
 			}
 		}

@@ -43,8 +43,8 @@ type Settings struct {
 	CurrentVoters func() []BrokerID
 	// Excluded returns the brokers that must stay fenced. It may be nil.
 	Excluded func() []Exclusion
-	// OverdueMs is the time after which a broker has missed a heartbeat, or 0 if only its session counts.
-	OverdueMs int64
+	// HasEnded reports whether a broker has probably exited, given the time since its heartbeat. It may be nil.
+	HasEnded func(b *Broker, silentMs int64) bool
 	// FoldsCase means that this node's disk ignores case in names. The brokers' disks are taken to
 	// do the same, so a topic may not differ only in case from another, or from InternalTopics.
 	FoldsCase      bool

@@ -89,10 +89,10 @@ func (m *Machine) checkRegistration(req *kmsg.BrokerRegistrationRequest, nowMs i
 
 // hasRestarted reports whether a registration comes from the successor of a broker whose session goes on. A
 // probe may never tell, as when a listener is advertised as localhost. But a process with the same directories
-// holds their locks, unless it runs on a copy, and then the original's heartbeats are not overdue.
+// holds their locks, unless it runs on a copy, and then the original shows that it runs.
 func (m *Machine) hasRestarted(before *Broker, req *kmsg.BrokerRegistrationRequest, nowMs int64) bool {
 	sameDisks := slices.ContainsFunc(req.LogDirs, func(d [16]byte) bool { return slices.Contains(before.Directories, uuid.UUID(d)) })
-	return sameDisks && m.settings.OverdueMs > 0 && nowMs-m.sessions[before.ID].contactMs >= m.settings.OverdueMs
+	return sameDisks && m.settings.HasEnded != nil && m.settings.HasEnded(before, nowMs-m.sessions[before.ID].contactMs)
 }
 
 func (m *Machine) checkFeature(name string, lowest, highest int16) *Error {

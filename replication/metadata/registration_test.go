@@ -137,7 +137,10 @@ func TestRegisterBroker_ReplacesItsOverduePredecessor(t *testing.T) {
 		"only the session is to be used": {testID('d', 21), 0, 100, refused},
 	} {
 		m := ledBy(t, 1)
-		m.settings.OverdueMs, m.settings.SessionTimeoutMs = test.overdueMs, 1000
+		m.settings.SessionTimeoutMs = 1000
+		if test.overdueMs > 0 {
+			m.settings.HasEnded = func(_ *Broker, silentMs int64) bool { return silentMs >= test.overdueMs }
+		}
 		req := registration(m, 2)
 		req.LogDirs[0] = test.directory
 		result, _ := RegisterBroker(req)(m, m.sessions[2].contactMs+test.silentMs)

@@ -37,12 +37,12 @@ func (r *Replica) Resigned() error {
 }
 
 // yields reports whether the replica must not be elected: it has stepped down as a suspect, or it
-// has resigned and another ISR member can lead in its place.
+// or its broker has resigned and another ISR member can lead in its place.
 func (r *Replica) yields() bool {
 	if s := r.suspect.Load(); s != nil && s.steppedDown.Load() {
 		return true
 	}
-	if r.Resigned() == nil {
+	if r.Resigned() == nil && !r.set.resigning.Load() {
 		return false
 	}
 	p, ok := r.metadata()

@@ -20,7 +20,8 @@ import (
 
 // Set holds this broker's replicas.
 type Set struct {
-	yielding atomic.Bool // as SetYielding has said
+	yielding  atomic.Bool // as SetYielding has said
+	resigning atomic.Bool // likewise
 
 	options  Options
 	dirs     []*directory

@@ -18,10 +18,19 @@ type brokerYields struct{}
 func (brokerYields) Error() string { return "this broker has left the partition to the other replicas" }
 func (brokerYields) Unwrap() error { return &partition.StorageFull{} }
 
-// SetYielding makes the replicas leave the partitions that have enough others in sync, or return. It
-// does not block.
-func (s *Set) SetYielding(yielding bool) {
-	if s.yielding.Swap(yielding) != yielding {
+// A Yielding is how far a broker leaves its partitions.
+type Yielding struct {
+	// Leaves applies to the partitions that have enough other replicas in sync.
+	Leaves bool
+	// Resigns applies to the others, as Replica.Resign does. Their missing replicas could never catch up with a
+	// leader that they do not reach, so that the broker would be needed for ever.
+	Resigns bool
+}
+
+// SetYielding does not block.
+func (s *Set) SetYielding(y Yielding) {
+	left, resigned := s.yielding.Swap(y.Leaves), s.resigning.Swap(y.Resigns)
+	if (Yielding{left, resigned}) != y {
 		s.assigner.wake.Notify()
 	}
 }

@@ -42,7 +42,7 @@ func TestSlowDisk_ReplicaYieldsWhileOthersSuffice(t *testing.T) {
 	}
 	r := w.get("t", 0)
 
-	w.set.SetYielding(true)
+	w.set.SetYielding(Yielding{Leaves: true})
 	expect("the leader yields", lost)
 	change(2, lost, 2, 3, 1)
 	expect("the idle follower has rejoined")
@@ -59,6 +59,14 @@ func TestSlowDisk_ReplicaYieldsWhileOthersSuffice(t *testing.T) {
 		t.Errorf("it does not catch up: %v", err)
 	}
 	change(logrecord.NoLeaderChange, lost, 2, 3)
-	w.set.SetYielding(false)
+	w.set.SetYielding(Yielding{})
 	expect("the disk has recovered", here)
+
+	change(1, here, 1, 2)
+	w.set.SetYielding(Yielding{Leaves: true})
+	expect("a needed leader stays")
+	w.set.SetYielding(Yielding{Leaves: true, Resigns: true})
+	expect("a needed leader resigns", lost)
+	change(1, here, 1)
+	expect("the last leader stays")
 }

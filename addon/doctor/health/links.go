@@ -23,7 +23,7 @@ func (c Cluster) brokenLinks() (links []report.BrokenLink) {
 // because the others then do the work.
 func checkLinks(c Cluster, f *findings) {
 	for _, l := range c.brokenLinks() {
-		severity, effect := Error, "so replication, transactions and queues between them wait"
+		severity, effect := Error, "so work that needs both of them waits"
 		if i := slices.IndexFunc(c.Fenced, l.Joins); i >= 0 {
 			severity, effect = Warning, fmt.Sprintf("so broker %d is fenced", c.Fenced[i])
 		}

@@ -123,7 +123,7 @@ func TestProtection(t *testing.T) {
 		}, "warning broker-unreachable", "broker 1 does not reach broker 3 at h:9092 (no response), so broker 3 is fenced"},
 		{"a broken link whose ends are both needed", func(f *fixture) {
 			f.nodes[0].BrokenLinks = []report.BrokenLink{{From: 1, To: 3}}
-		}, "error broker-unreachable", "between them wait"},
+		}, "error broker-unreachable", "needs both of them waits"},
 		{"one rack", func(f *fixture) { f.Brokers[1].Rack = "1"; f.place(1, 2) }, "warning replicas-in-one-rack", "t-0"},
 		{"more replicas than racks", func(f *fixture) { f.Brokers[1].Rack = "1" }, "", ""},
 		{"a rack is left out", func(f *fixture) {

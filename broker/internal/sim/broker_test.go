@@ -51,7 +51,7 @@ type broker struct {
 	beating     bool                   // a heartbeat is in flight
 	leaving     bool
 	fenced      bool // as the last heartbeat's response has said
-	yields      bool
+	yielding    replica.Yielding
 	// waitingMs has, by leader, when the first fetch since its last response was sent.
 	waitingMs map[metadata.BrokerID]int64
 	deltas    []*metadata.Delta // not yet applied

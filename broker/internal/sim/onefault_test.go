@@ -168,7 +168,7 @@ func (w *world) playOneFault(f oneFault, n, other *node, forMs int64, gap *int64
 func (w *world) isWhole() bool {
 	topic, _ := w.metadata().Topic(topicName)
 	return w.active() != nil &&
-		!slices.ContainsFunc(w.nodes[:w.brokers], func(n *node) bool { return !w.isWell(n) || !n.listens() || n.broker.yields }) &&
+		!slices.ContainsFunc(w.nodes[:w.brokers], func(n *node) bool { return !w.isWell(n) || !n.listens() || n.broker.yielding.Leaves }) &&
 		!slices.ContainsFunc(topic.Partitions, func(p metadata.Partition) bool {
 			return len(p.ISR) < len(p.Replicas) || slices.Contains(p.Directories, metadata.DirectoryLost)
 		})
@@ -251,5 +251,20 @@ func TestOneFault_SilentControllers_CloseNothing(t *testing.T) {
 	w.run(w.nowMs+2*sessionTimeoutMs, nil)
 	if *gap > failoverTimeoutMs/2 || slices.ContainsFunc(w.nodes, func(n *node) bool { return n.closings > 0 }) {
 		t.Errorf("no write for %d ms, or a broker has closed its connections", *gap)
+	}
+}
+
+// The controller would end all sessions, and the other voters would tell the brokers so.
+func TestOneFault_ControllerThatNoBrokerReaches_Resigns(t *testing.T) {
+	w := quietWorld(1, scenario{brokers: 3, controllers: 3, apart: true, partitions: 3})
+	w.startProducer(1)
+	gap, fencings := w.gapOfWrites(), w.fencings()
+	w.links.blocked = map[port]bool{}
+	for _, n := range w.nodes[:w.brokers] {
+		w.block(n, w.active(), viaController)
+	}
+	w.run(w.nowMs+2*sessionTimeoutMs, nil)
+	if *gap > failoverTimeoutMs/2 || len(fencings) > 0 {
+		t.Errorf("no write for %d ms; fenced %v", *gap, fencings)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"sluice/broker/node/diskwatch"
 	"sluice/broker/node/liveness"
 	"sluice/replication/metadata"
+	"sluice/replication/replica"
 	"sluice/replication/transport"
 )
 
@@ -44,6 +45,11 @@ func (p *pulses) SetVoters(voters []transport.Node) {
 
 // Excluded implements controller.Watcher.
 func (p *pulses) Excluded() []metadata.Exclusion { return p.decision.Fenced }
+
+// Hears implements controller.Watcher.
+func (p *pulses) Hears(id metadata.BrokerID, epoch metadata.BrokerEpoch) bool {
+	return p.detector.Hears(id, epoch, p.steadyMs())
+}
 
 // hurry may be called on nil.
 func (p *pulses) hurry() {
@@ -126,6 +132,9 @@ func (p *pulses) tick() {
 		p.controller.FenceExcluded()
 		p.do(0, func() {})
 	}
+	if p.decision.Resign {
+		p.controller.StepDown()
+	}
 	p.act()
 }
 
@@ -136,9 +145,9 @@ func (p *pulses) act() {
 		return
 	}
 	stance := p.disks.stance()
-	if yields := stance == diskwatch.Yield || p.decision.Verdict.Yield; yields != b.yields {
-		b.yields = yields
-		b.set.SetYielding(yields)
+	if y := (replica.Yielding{Leaves: stance == diskwatch.Yield || p.decision.Verdict.Yield, Resigns: p.decision.Verdict.Yield}); y != b.yielding {
+		b.yielding = y
+		b.set.SetYielding(y)
 		p.do(0, func() {})
 	}
 	leaves := stance == diskwatch.Leave

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/brokertest"
+	"sluice/replication/metadata"
 )
 
 var networkFaultSeeds = flag.Uint64("network-fault-seeds", 0, "further seeds of TestNetworkFault_WorkGoesOn, which draw their faults")
@@ -226,6 +227,46 @@ func TestNetworkFault_WorkGoesOn(t *testing.T) {
 	for seed := range *networkFaultSeeds {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { synctest.Test(t, func(t *testing.T) { drawNetworkFaults(t, seed) }) })
 	}
+}
+
+// A write with acks=1 has a follower removed before the link counts as broken. The leader is then needed for
+// the minimum, and the follower can return only under another.
+func TestNetworkFault_BesideAcksOne(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := startBusy(t)
+		c.work()
+		for p := range int32(3) {
+			producer := c.fastClient(kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.LeaderAck()))
+			c.repeat(fmt.Sprint("writes with acks=1 to ", p), func() error { return producer.ProduceSync(c.ctx, &kgo.Record{Topic: "t", Partition: p}).FirstErr() })
+		}
+		_, plain, other := c.roles()
+		c.Drop(brokertest.Link(plain, other))
+		c.Pass(goesOnWithin + time.Second)
+		c.Equal(c.unfenced(), "2")
+		c.recover()
+		c.wentOn("a link", goesOnWithin)
+	})
+}
+
+func TestNetworkFault_WhileAReplicaIsBehind(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := startBusy(t)
+		_, plain, other := c.roles()
+		c.StopNode(other)
+		c.Drop(brokerPort(plain))
+		c.Launch(other)
+		c.Settle(goesOnWithin)
+		topic, _ := c.Internals(other).Image().Topic("t")
+		for _, p := range topic.Partitions {
+			if len(p.ISR) != 2 || slices.Contains(p.ISR, metadata.BrokerID(plain)) {
+				t.Errorf("the port of node %d is blocked: %+v", plain, p)
+			}
+		}
+		c.recover()
+		c.Audit(c.BeginWork())
+	})
 }
 
 func drawNetworkFaults(t *testing.T, seed uint64) {

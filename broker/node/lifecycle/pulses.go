@@ -107,6 +107,13 @@ func (p *Pulses) Excluded() []metadata.Exclusion {
 	return p.mu.fenced
 }
 
+// Hears implements controller.Watcher.
+func (p *Pulses) Hears(id metadata.BrokerID, epoch metadata.BrokerEpoch) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.mu.detector.Hears(id, epoch, p.o.NowMs())
+}
+
 // Broken is liveness.Detector.Broken.
 func (p *Pulses) Broken() []liveness.BrokenLink {
 	p.mu.Lock()

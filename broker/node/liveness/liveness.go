@@ -64,6 +64,8 @@ type Reply struct {
 	FencedAt int64 `json:"fencedAt,omitempty"`
 	// Verdict is that of a voter about the sender.
 	Verdict Verdict `json:"verdict,omitzero"`
+	// Hears is the number of unfenced brokers whose pulses a voter gets.
+	Hears int `json:"hears,omitempty"`
 }
 
 // A Verdict says that a broker is excluded. The zero value says that it serves.
@@ -91,6 +93,8 @@ type Decision struct {
 	Pulses []Envelope
 	// Fenced has, by ID, the brokers that this node fences and keeps fenced if it is the active controller.
 	Fenced []metadata.Exclusion
+	// Resign means that this node, as the active controller, should leave that to a voter which hears far more brokers.
+	Resign bool
 	// Verdict is the active controller's about this broker.
 	Verdict Verdict
 	// Stale is why this broker must turn its clients away, or nil.
@@ -123,8 +127,11 @@ type Detector struct {
 
 	controller metadata.BrokerID // the active one at the last Tick
 	verdict    Verdict           // its last one about this broker
-	staleness  staleness
-	judge      judge
+	hears      int               // as in Reply, at the last Tick
+	// hearsEnoughMs is when no other voter last heard twice as many.
+	hearsEnoughMs int64
+	staleness     staleness
+	judge         judge
 }
 
 // New returns a detector that knows no other node yet.
@@ -191,6 +198,7 @@ func (d *Detector) Tick(v View, nowMs int64) Decision {
 		}
 		d.judge.restart(d.awakeMs)
 		decision.Fenced = d.judge.decide(v, nowMs)
+		decision.Resign = d.othersHearMore(v.Image, nowMs)
 		if d.controller == d.ID {
 			d.verdict = d.judge.verdictOf(pulse)
 		}
@@ -214,6 +222,23 @@ func (d *Detector) hasQuorum(nowMs int64) bool {
 	return 2*answering > len(d.voters)+1
 }
 
+// othersHearMore finds a voter that the brokers do not reach, although the other voters do. As the active
+// controller it would end their sessions, and so stop a cluster that works.
+func (d *Detector) othersHearMore(image *metadata.Image, nowMs int64) bool {
+	d.hears = d.judge.heardCount(image, nowMs)
+	hearsMore := func(p *peer) bool { return nowMs-p.answeredMs < d.TimeoutMs/2 && p.hears > 0 && p.hears >= 2*d.hears }
+	if !slices.ContainsFunc(d.voters, hearsMore) {
+		d.hearsEnoughMs = nowMs
+	}
+	return nowMs-max(d.hearsEnoughMs, d.awakeMs) >= d.TimeoutMs
+}
+
+// Hears reports whether this voter has had a pulse of that run of a broker within the timeout.
+func (d *Detector) Hears(id metadata.BrokerID, epoch metadata.BrokerEpoch, nowMs int64) bool {
+	m := d.judge.members[id]
+	return m != nil && m.BrokerEpoch == epoch && nowMs-max(m.heardMs, d.awakeMs) < m.TimeoutMs
+}
+
 // Answer returns the reply of a broker's listener. It needs no Detector.
 func Answer(self metadata.BrokerID, image *metadata.Image, p Pulse) Reply {
 	r := Reply{From: self}
@@ -232,7 +257,7 @@ func (d *Detector) Receive(image *metadata.Image, p Pulse, nowMs int64) Reply {
 		if d.roundMs == math.MaxInt64 && d.judge.hasOthers() {
 			d.roundMs = nowMs
 		}
-		r.Verdict = d.judge.verdictOf(p)
+		r.Verdict, r.Hears = d.judge.verdictOf(p), d.hears
 	}
 	return r
 }

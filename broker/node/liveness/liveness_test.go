@@ -86,6 +86,13 @@ func (c *cluster) setFenced(n id, fenced bool) {
 	c.replay(&logrecord.BrokerRegistrationChangeRecord{BrokerID: int32(n), BrokerEpoch: epoch, Fenced: change})
 }
 
+// setISR changes partition 0.
+func (c *cluster) setISR(inSync, eligible []int32) {
+	change := logrecord.NewPartitionChangeRecord()
+	change.TopicID, change.PartitionID, change.ISR, change.EligibleLeaderReplicas = uuid.UUID{1}, 0, inSync, eligible
+	c.replay(change)
+}
+
 func (c *cluster) heal() { c.drops = func(id, id, bool) bool { return false } }
 
 func (c *cluster) breakLink(a, b id) {
@@ -221,8 +228,11 @@ func TestVerdict(t *testing.T) {
 		}, "2 fenced"},
 		"one broker misses the controller's port": {3, 3, [][]int32{all}, func(c *cluster) {
 			c.drops = func(from, to id, toBroker bool) bool { return from == 2 && to == 1 && toBroker }
-		}, "2 fenced"},
-		"all broker ports": {3, 3, [][]int32{all}, func(c *cluster) { c.drops = func(_, _ id, toBroker bool) bool { return toBroker } }, ""},
+		}, "1 fenced"},
+		"a leader whose ISR lacks the third replica": {3, 3, [][]int32{all}, func(c *cluster) { c.setISR([]int32{2, 1}, nil); c.blockPort(2) }, "2 yields"},
+		"a leader that is left alone":                {3, 3, [][]int32{all}, func(c *cluster) { c.setISR([]int32{2}, []int32{1}); c.blockPort(2) }, "2 fenced"},
+		"the only complete replica":                  {3, 3, [][]int32{all}, func(c *cluster) { c.setISR([]int32{2}, nil); c.blockPort(2) }, ""},
+		"all broker ports":                           {3, 3, [][]int32{all}, func(c *cluster) { c.drops = func(_, _ id, toBroker bool) bool { return toBroker } }, ""},
 		"a broker misses only the voters": {4, 3, nil, func(c *cluster) {
 			c.drops = func(from, _ id, toBroker bool) bool { return from == 4 && !toBroker }
 		}, ""},
@@ -481,5 +491,35 @@ func TestManyBrokers(t *testing.T) {
 func TestAlone_HasNoTimer(t *testing.T) {
 	if c := newCluster(t, 1, 1); c.detectors[1].NextMs() != math.MaxInt64 {
 		t.Errorf("the next tick is at %d", c.detectors[1].NextMs())
+	}
+}
+
+func TestResign(t *testing.T) {
+	for name, test := range map[string]struct {
+		drops func(from, to id, toBroker bool) bool
+		want  bool
+	}{
+		"only the voters reach it":  {func(from, to id, toBroker bool) bool { return from > 3 && to == 1 && !toBroker }, true},
+		"one broker does not":       {func(from, to id, toBroker bool) bool { return from == 4 && to == 1 && !toBroker }, false},
+		"the others reach no voter": {func(from, _ id, toBroker bool) bool { return from > 3 && !toBroker }, false},
+	} {
+		c := newCluster(t, 7, 3)
+		c.drops = test.drops
+		if c.run(timeoutMs); c.decisions[1].Resign {
+			t.Errorf("%s: it resigns too early", name)
+		}
+		if c.run(timeoutMs); c.decisions[1].Resign != test.want {
+			t.Errorf("%s: got %t", name, !test.want)
+		}
+	}
+}
+
+func TestHears(t *testing.T) {
+	c := newCluster(t, 3, 3)
+	c.stopped[3] = true
+	c.run(timeoutMs * 3 / 4)
+	d := c.detectors[1]
+	if !d.Hears(3, epoch, c.nowMs-stepMs) || d.Hears(3, epoch+1, c.nowMs) || d.Hears(3, epoch, c.nowMs+timeoutMs/4) {
+		t.Error("a pause counts as the end, or the end does not")
 	}
 }

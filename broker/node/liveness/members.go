@@ -97,6 +97,15 @@ func (j *judge) forgive(id metadata.BrokerID) {
 // different times.
 func (m *member) isMissing(nowMs int64) bool { return nowMs-m.heardMs >= m.TimeoutMs/2 }
 
+func (j *judge) heardCount(image *metadata.Image, nowMs int64) (count int) {
+	for id, m := range j.members {
+		if !m.isMissing(nowMs) && isUnfenced(image, id) {
+			count++
+		}
+	}
+	return count
+}
+
 // current returns, by ID, the members whose registrations the metadata has, and forgets those that have ended.
 func (j *judge) current(image *metadata.Image, nowMs int64) (members []*member) {
 	for _, id := range slices.Sorted(maps.Keys(j.members)) {

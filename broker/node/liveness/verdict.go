@@ -142,8 +142,8 @@ func (h *hearing) likeliest(faults []fault) *member {
 		s := h.stakes(m)
 		return 2*one(h.gains(s)) + one(!s.Needed)
 	})
+	ends = best(ends, func(m *member) int { return unreached[m] }) // a broker of release 0.11 reports no links
 	ends = best(ends, func(m *member) int { return one(m.From != h.Image.ControllerID()) })
-	ends = best(ends, func(m *member) int { return unreached[m] })
 	return slices.MaxFunc(ends, func(a, b *member) int { return cmp.Compare(a.From, b.From) })
 }
 
@@ -181,7 +181,7 @@ func (h *hearing) stakes(m *member) metadata.Stakes {
 
 // gains reports whether the cluster works better without a running broker. Two brokers that have only
 // partitions with one replica need not reach each other, and some Compose files rely on that.
-func (h *hearing) gains(s metadata.Stakes) bool { return s.Replaceable || s.Empty && s.Others >= 2 }
+func (h *hearing) gains(s metadata.Stakes) bool { return s.Repairable || s.Empty && s.Others >= 2 }
 
 // exclude reports whether a broken link remains, because the others cannot do without its ends.
 func (h *hearing) exclude() (stuck bool) {

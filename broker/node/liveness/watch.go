@@ -40,6 +40,7 @@ type peer struct {
 	// is intact. Both begin when the peer is added.
 	answeredMs, contactMs int64
 	cause                 string // of the last failure since then
+	hears                 int    // of a voter's last reply
 	reported              bool   // its silence has reached the timeout, and has started a round
 }
 
@@ -183,7 +184,7 @@ func (d *Detector) Replied(e Envelope, r Reply, nowMs int64) {
 	}
 	d.staleness.tell(r.FencedAt, nowMs)
 	p := d.ended(e, nowMs)
-	p.answeredMs, p.contactMs, p.cause, p.reported = nowMs, nowMs, "", false
+	p.answeredMs, p.contactMs, p.cause, p.reported, p.hears = nowMs, nowMs, "", false, r.Hears
 }
 
 // Failed records that a pulse got no reply.
