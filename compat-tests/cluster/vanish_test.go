@@ -229,9 +229,9 @@ func TestVanish_Clients(t *testing.T) {
 	}
 }
 
-// TestVanish_Blip lets all nodes lose each other for 3 s. The clients have their default timeouts, and librdkafka
+// TestBlip lets all nodes lose each other for 3 s. The clients have their default timeouts, and librdkafka
 // by default has no idempotence, so a closed connection would double its records.
-func TestVanish_Blip(t *testing.T) {
+func TestBlip(t *testing.T) {
 	if !*vanish {
 		t.Skip("not asked for: make test-full PART=vanish")
 	}
