@@ -95,7 +95,7 @@ func (n *Node) watchedCluster() (c diskwatch.Cluster) {
 func (n *Node) actOnDisks(d diskwatch.Decision, troubled bool) {
 	n.changeStanding(func(s *standing) {
 		if d.Resign {
-			n.controller.StepDown()
+			n.controller.StepDown(metadata.NoBroker)
 		}
 		s.disks = d.Stance
 	})

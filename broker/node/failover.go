@@ -81,8 +81,8 @@ func (n *Node) actOnPulses(d liveness.Decision) {
 		if slices.ContainsFunc(d.Fenced, unfenced) {
 			n.controller.FenceExcluded()
 		}
-		if d.Resign {
-			n.controller.StepDown()
+		if d.Successor != metadata.NoBroker && n.controller.StepDown(d.Successor) {
+			go n.log.Warn("another voter hears far more brokers; resigning as the active controller", zap.Int32("successor", int32(d.Successor)))
 		}
 		if n.role == nil || !n.ready.Load() { // a stop must complete its requests
 			return

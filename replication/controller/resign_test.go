@@ -114,14 +114,14 @@ func TestCluster_StepDownNeedsNoDisk(t *testing.T) {
 			}
 			return ids
 		}
-		nodes[leader.id%3].StepDown()
+		nodes[leader.id%3].StepDown(metadata.NoBroker)
 		if ids := active(); len(ids) > 0 || !leader.Active() {
 			t.Fatalf("a follower has stepped down, and %v lead", ids)
 		}
 
 		resume := make(chan struct{})
 		leader.calls <- func() { <-resume }
-		leader.StepDown()
+		leader.StepDown(metadata.NoBroker)
 		if ids := active(); len(ids) != 1 {
 			t.Errorf("%v have taken over", ids)
 		}

@@ -10,25 +10,20 @@ import (
 // An Exclusion is the finding that a broker and another do not reach each other. It stays fenced for as long
 // as Settings.Excluded lists it, whatever its heartbeats ask for.
 type Exclusion struct {
-	ID    BrokerID
-	Epoch BrokerEpoch
-	// Gone means that the controller misses it too. Its session then ends, so that a successor can register.
-	Gone   bool
+	ID     BrokerID
+	Epoch  BrokerEpoch
 	Reason string
 }
 
-// FenceExcluded fences a broker, also the controller's own. It has no response.
+// FenceExcluded fences a broker, also the controller's own. Its session goes on, or a process on a copy of its
+// disk could replace it during a pause. It has no response.
 func FenceExcluded(e Exclusion) Op {
 	return func(m *Machine, _ int64) (Result, error) {
 		b, found := m.next.broker(e.ID)
 		if !found || b.Fenced || b.Epoch != e.Epoch {
 			return Result{}, nil
 		}
-		result := Result{Records: m.fenceBroker(b), Splittable: true}
-		if e.Gone {
-			result.session = &sessionUpdate{broker: e.ID, ended: true}
-		}
-		return result, nil
+		return Result{Records: m.fenceBroker(b), Splittable: true}, nil
 	}
 }
 

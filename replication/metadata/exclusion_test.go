@@ -21,15 +21,26 @@ func TestFenceExcluded(t *testing.T) {
 	fenced, _ := m.next.broker(4)
 	for _, test := range []struct {
 		Exclusion
-		fences, endsSession bool
+		fences bool
 	}{
-		{Exclusion{ID: 2, Epoch: live.Epoch}, true, false}, // or a second process could take its id
-		{Exclusion{ID: 2, Epoch: live.Epoch, Gone: true}, true, true},
-		{Exclusion{ID: 2, Epoch: live.Epoch - 1, Gone: true}, false, false},
-		{Exclusion{ID: 4, Epoch: fenced.Epoch}, false, false},
-		{Exclusion{ID: 99}, false, false},
+		{Exclusion{ID: 2, Epoch: live.Epoch}, true},
+		{Exclusion{ID: 2, Epoch: live.Epoch - 1}, false},
+		{Exclusion{ID: 4, Epoch: fenced.Epoch}, false},
+		{Exclusion{ID: 99}, false},
 	} {
 		result := planned(t, m, FenceExcluded(test.Exclusion))
-		expect(t, test, []bool{len(result.Records) > 0, result.session != nil}, []bool{test.fences, test.endsSession})
+		expect(t, test, []bool{len(result.Records) > 0, result.session != nil}, []bool{test.fences, false})
 	}
+}
+
+func TestExclusion_ARefusedProbeEndsTheSession(t *testing.T) {
+	m := ledBy(t, 1)
+	fenced, _ := m.next.broker(4)
+	m.settings.Excluded = func() []Exclusion { return []Exclusion{{ID: 4, Epoch: fenced.Epoch}} }
+	rivalled := planned(t, m, RegisterBroker(registration(m, 4))).Rivalled
+	if rivalled == nil {
+		t.Fatal("its successor waits for the whole session")
+	}
+	result := planned(t, m, FenceGone(*rivalled))
+	expect(t, "records, and the session's end", []any{len(result.Records), result.session.ended}, "[0 true]")
 }

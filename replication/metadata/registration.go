@@ -21,7 +21,7 @@ func RegisterBroker(req *kmsg.BrokerRegistrationRequest) Op {
 		if rejected != nil {
 			resp.ErrorCode, resp.BrokerEpoch = rejected.Code, -1
 			refusal := Result{Response: resp}
-			if b, unfenced := m.unfencedRemote(BrokerID(req.BrokerID)); unfenced && rejected.Code == kerr.DuplicateBrokerRegistration.Code {
+			if b, listens := m.shouldListen(BrokerID(req.BrokerID)); listens && rejected.Code == kerr.DuplicateBrokerRegistration.Code {
 				refusal.Rivalled = &SilentBroker{b.ID, b.Epoch, m.sessions[b.ID].contactMs, b.Endpoints}
 			}
 			return refusal, nil //nolint:nilerr // the rejection is in the response
@@ -89,10 +89,14 @@ func (m *Machine) checkRegistration(req *kmsg.BrokerRegistrationRequest, nowMs i
 
 // hasRestarted reports whether a registration comes from the successor of a broker whose session goes on. A
 // probe may never tell, as when a listener is advertised as localhost. But a process with the same directories
-// holds their locks, unless it runs on a copy, and then the original shows that it runs.
+// and addresses holds their locks and ports. A copy of the disk on another host has other addresses.
 func (m *Machine) hasRestarted(before *Broker, req *kmsg.BrokerRegistrationRequest, nowMs int64) bool {
 	sameDisks := slices.ContainsFunc(req.LogDirs, func(d [16]byte) bool { return slices.Contains(before.Directories, uuid.UUID(d)) })
-	return sameDisks && m.settings.HasEnded != nil && m.settings.HasEnded(before, nowMs-m.sessions[before.ID].contactMs)
+	moved := slices.ContainsFunc(req.Listeners, func(l kmsg.BrokerRegistrationRequestListener) bool {
+		at := before.Endpoints[l.Name]
+		return at.Host != l.Host || at.Port != l.Port
+	})
+	return sameDisks && !moved && m.settings.HasEnded != nil && m.settings.HasEnded(before, nowMs-m.sessions[before.ID].contactMs)
 }
 
 func (m *Machine) checkFeature(name string, lowest, highest int16) *Error {

@@ -145,5 +145,9 @@ func TestRegisterBroker_ReplacesItsOverduePredecessor(t *testing.T) {
 		req.LogDirs[0] = test.directory
 		result, _ := RegisterBroker(req)(m, m.sessions[2].contactMs+test.silentMs)
 		expect(t, name, code(result.Response.(*kmsg.BrokerRegistrationResponse).ErrorCode), test.want)
+
+		req.Listeners = []kmsg.BrokerRegistrationRequestListener{{Name: "PLAINTEXT", Host: "another"}}
+		result, _ = RegisterBroker(req)(m, m.sessions[2].contactMs+test.silentMs)
+		expect(t, name+", on another host", code(result.Response.(*kmsg.BrokerRegistrationResponse).ErrorCode), refused)
 	}
 }

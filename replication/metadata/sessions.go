@@ -123,16 +123,27 @@ func (m *Machine) unfencedRemote(id BrokerID) (*Broker, bool) {
 	return b, found && !b.Fenced && id != m.settings.NodeID
 }
 
-// FenceGone fences a broker that was found to be gone, unless it has sent a heartbeat since. It has no
-// response.
+// shouldListen looks up a remote broker whose refusal of connections would show that it has exited. Any other
+// fenced one may be starting.
+func (m *Machine) shouldListen(id BrokerID) (*Broker, bool) {
+	b, found := m.next.broker(id)
+	return b, found && id != m.settings.NodeID && (!b.Fenced || m.isExcluded(b))
+}
+
+// FenceGone fences a broker that was found to be gone and ends its session, unless it has sent a heartbeat
+// since. It has no response.
 func FenceGone(gone SilentBroker) Op {
 	return func(m *Machine, _ int64) (Result, error) {
 		s := m.sessions[gone.ID]
-		b, found := m.unfencedRemote(gone.ID)
+		b, found := m.shouldListen(gone.ID)
 		if !found || s == nil || b.Epoch != gone.Epoch || s.epoch != gone.Epoch || s.contactMs != gone.LastContactMs {
 			return Result{}, nil
 		}
-		return Result{Records: m.fenceBroker(b), Splittable: true, session: &sessionUpdate{broker: gone.ID, ended: true}}, nil
+		result := Result{Splittable: true, session: &sessionUpdate{broker: gone.ID, ended: true}}
+		if !b.Fenced {
+			result.Records = m.fenceBroker(b)
+		}
+		return result, nil
 	}
 }
 

@@ -166,7 +166,7 @@ func (l *leader) tick(c *Core) {
 		// The majority may have elected another leader, and this one would keep its observers on
 		// stale metadata.
 		if c.nowMs >= l.quorumMs {
-			l.resign(c)
+			l.resign(c, NoNode)
 			return
 		}
 		if c.nowMs >= l.beginMs {
@@ -196,8 +196,8 @@ func (l *leader) beginEpoch(c *Core) {
 	l.beginMs = c.nowMs + interval
 }
 
-// resign ends leadership and proposes successors in descending order of log end offset.
-func (l *leader) resign(c *Core) {
+// resign ends leadership and proposes successors in descending order of log end offset, after first.
+func (l *leader) resign(c *Core, first NodeID) {
 	followers := make([]*progress, 0, len(l.voters))
 	for _, id := range sortedKeys(l.voters) {
 		followers = append(followers, l.voters[id])
@@ -208,9 +208,18 @@ func (l *leader) resign(c *Core) {
 		successors[i] = p.key
 	}
 	c.leave()
-	next := newResigned(c, successors)
+	next := newResigned(c, Preferring(successors, first))
 	c.role = next
 	next.tick(c)
+}
+
+// Preferring moves a voter to the front of the successors, if it is among them.
+func Preferring(successors []ReplicaKey, first NodeID) []ReplicaKey {
+	at := slices.IndexFunc(successors, func(k ReplicaKey) bool { return k.ID == first })
+	if at < 0 {
+		return successors
+	}
+	return slices.Concat(successors[at:at+1], successors[:at], successors[at+1:])
 }
 
 // progressOf returns the state of a fetching replica, or nil if it is not tracked.

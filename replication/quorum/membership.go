@@ -152,7 +152,7 @@ func (l *leader) votersCommitted(c *Core) {
 		l.finishChange(c, NoError, "")
 	}
 	if !c.electable() {
-		l.resign(c)
+		l.resign(c, NoNode)
 	}
 }
 

@@ -35,9 +35,12 @@ func (c *Core) Persisted(end int64) {
 }
 
 // Resign ends leadership. The replica does not lead again in this epoch.
-func (c *Core) Resign() {
+func (c *Core) Resign() { c.ResignTo(NoNode) }
+
+// ResignTo is Resign with a voter that is to ask for votes first, or NoNode.
+func (c *Core) ResignTo(first NodeID) {
 	if l, ok := c.role.(*leader); ok {
-		l.resign(c)
+		l.resign(c, first)
 	}
 }
 

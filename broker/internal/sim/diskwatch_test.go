@@ -43,7 +43,7 @@ func (d *diskWatch) tick() {
 	}
 	d.decision = d.watch.Tick([]diskwatch.Sample{sample}, cluster, d.steadyMs())
 	if d.decision.Resign {
-		d.controller.StepDown()
+		d.controller.StepDown(metadata.NoBroker)
 	}
 	d.act()
 	if d.watch.Troubled() && !d.shut {

@@ -256,15 +256,20 @@ func TestOneFault_SilentControllers_CloseNothing(t *testing.T) {
 
 // The controller would end all sessions, and the other voters would tell the brokers so.
 func TestOneFault_ControllerThatNoBrokerReaches_Resigns(t *testing.T) {
-	w := quietWorld(1, scenario{brokers: 3, controllers: 3, apart: true, partitions: 3})
-	w.startProducer(1)
-	gap, fencings := w.gapOfWrites(), w.fencings()
-	w.links.blocked = map[port]bool{}
-	for _, n := range w.nodes[:w.brokers] {
-		w.block(n, w.active(), viaController)
-	}
-	w.run(w.nowMs+2*sessionTimeoutMs, nil)
-	if *gap > failoverTimeoutMs/2 || len(fencings) > 0 {
-		t.Errorf("no write for %d ms; fenced %v", *gap, fencings)
+	for offset := range 2 {
+		w := quietWorld(1, scenario{brokers: 3, controllers: 3, apart: true, partitions: 3})
+		w.startProducer(1)
+		gap, fencings := w.gapOfWrites(), w.fencings()
+		active, epoch := w.activeController()
+		others := slices.DeleteFunc(slices.Clone(w.nodes[w.brokers:]), func(n *node) bool { return n == active })
+		w.links.blocked = map[port]bool{}
+		for _, n := range w.nodes[:w.brokers] {
+			w.block(n, active, viaController)
+			w.block(n, others[offset], viaController)
+		}
+		w.run(w.nowMs+2*sessionTimeoutMs, nil)
+		if _, next := w.activeController(); *gap > failoverTimeoutMs/2 || len(fencings) > 0 || next != epoch+1 {
+			t.Errorf("no write for %d ms; fenced %v; %d elections", *gap, fencings, next-epoch)
+		}
 	}
 }

@@ -132,8 +132,9 @@ func (p *pulses) tick() {
 		p.controller.FenceExcluded()
 		p.do(0, func() {})
 	}
-	if p.decision.Resign {
-		p.controller.StepDown()
+	if p.decision.Successor != metadata.NoBroker {
+		p.controller.StepDown(p.decision.Successor)
+		p.do(0, func() {})
 	}
 	p.act()
 }

@@ -93,8 +93,9 @@ type Decision struct {
 	Pulses []Envelope
 	// Fenced has, by ID, the brokers that this node fences and keeps fenced if it is the active controller.
 	Fenced []metadata.Exclusion
-	// Resign means that this node, as the active controller, should leave that to a voter which hears far more brokers.
-	Resign bool
+	// Successor is a voter which hears far more brokers, and to which this active controller should resign; or
+	// metadata.NoBroker.
+	Successor metadata.BrokerID
 	// Verdict is the active controller's about this broker.
 	Verdict Verdict
 	// Stale is why this broker must turn its clients away, or nil.
@@ -128,7 +129,7 @@ type Detector struct {
 	controller metadata.BrokerID // the active one at the last Tick
 	verdict    Verdict           // its last one about this broker
 	hears      int               // as in Reply, at the last Tick
-	// hearsEnoughMs is when no other voter last heard twice as many.
+	// hearsEnoughMs is when successor last found no reason to resign.
 	hearsEnoughMs int64
 	staleness     staleness
 	judge         judge
@@ -190,6 +191,7 @@ func (d *Detector) Tick(v View, nowMs int64) Decision {
 	pulse := Pulse{From: d.ID, BrokerEpoch: v.Epoch, TimeoutMs: d.TimeoutMs, Listening: v.Listening, Links: d.links(v.Image, nowMs)}
 	decision := Decision{
 		Pulses: d.send(pulse, v.Image), Stale: d.stale(v, nowMs), LostBrokers: d.lost(d.brokers, nowMs), LostVoters: d.lost(d.voters, nowMs),
+		Successor: metadata.NoBroker,
 	}
 	if d.isVoter {
 		d.judge.hear(pulse, nowMs)
@@ -198,7 +200,7 @@ func (d *Detector) Tick(v View, nowMs int64) Decision {
 		}
 		d.judge.restart(d.awakeMs)
 		decision.Fenced = d.judge.decide(v, nowMs)
-		decision.Resign = d.othersHearMore(v.Image, nowMs)
+		decision.Successor = d.successor(v.Image, nowMs)
 		if d.controller == d.ID {
 			d.verdict = d.judge.verdictOf(pulse)
 		}
@@ -222,15 +224,24 @@ func (d *Detector) hasQuorum(nowMs int64) bool {
 	return 2*answering > len(d.voters)+1
 }
 
-// othersHearMore finds a voter that the brokers do not reach, although the other voters do. As the active
-// controller it would end their sessions, and so stop a cluster that works.
-func (d *Detector) othersHearMore(image *metadata.Image, nowMs int64) bool {
+// successor replaces a controller that the brokers do not reach, although the other voters do. It would end their
+// sessions, and so stop a cluster that works.
+func (d *Detector) successor(image *metadata.Image, nowMs int64) metadata.BrokerID {
 	d.hears = d.judge.heardCount(image, nowMs)
-	hearsMore := func(p *peer) bool { return nowMs-p.answeredMs < d.TimeoutMs/2 && p.hears > 0 && p.hears >= 2*d.hears }
-	if !slices.ContainsFunc(d.voters, hearsMore) {
+	best := &peer{}
+	for _, p := range d.voters {
+		if nowMs-p.answeredMs < d.TimeoutMs/2 && p.hears > best.hears {
+			best = p
+		}
+	}
+	// Each term lasts for the timeout, in case the successor does not win.
+	if image.ControllerID() != d.ID || best.hears == 0 || best.hears < 2*d.hears {
 		d.hearsEnoughMs = nowMs
 	}
-	return nowMs-max(d.hearsEnoughMs, d.awakeMs) >= d.TimeoutMs
+	if nowMs-max(d.hearsEnoughMs, d.awakeMs) < d.TimeoutMs {
+		return metadata.NoBroker
+	}
+	return best.id
 }
 
 // Hears reports whether this voter has had a pulse of that run of a broker within the timeout.

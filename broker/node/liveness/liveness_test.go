@@ -120,8 +120,8 @@ func (c *cluster) run(ms int64) string {
 	}
 	var excluded []string
 	for n := id(1); int(n) <= len(c.detectors); n++ {
-		if i := slices.IndexFunc(c.decisions[1].Fenced, func(e metadata.Exclusion) bool { return e.ID == n }); i >= 0 {
-			excluded = append(excluded, fmt.Sprint(n, map[bool]string{true: " gone", false: " fenced"}[c.decisions[1].Fenced[i].Gone]))
+		if slices.ContainsFunc(c.decisions[1].Fenced, func(e metadata.Exclusion) bool { return e.ID == n }) {
+			excluded = append(excluded, fmt.Sprint(n, map[bool]string{true: " gone", false: " fenced"}[c.detectors[1].judge.members[n].isMissing(c.nowMs)]))
 		} else if c.decisions[n].Verdict.Yield {
 			excluded = append(excluded, fmt.Sprint(n, " yields"))
 		}
@@ -494,22 +494,26 @@ func TestAlone_HasNoTimer(t *testing.T) {
 	}
 }
 
-func TestResign(t *testing.T) {
+func TestSuccessor(t *testing.T) {
 	for name, test := range map[string]struct {
 		drops func(from, to id, toBroker bool) bool
-		want  bool
+		want  id
 	}{
-		"only the voters reach it":  {func(from, to id, toBroker bool) bool { return from > 3 && to == 1 && !toBroker }, true},
-		"one broker does not":       {func(from, to id, toBroker bool) bool { return from == 4 && to == 1 && !toBroker }, false},
-		"the others reach no voter": {func(from, _ id, toBroker bool) bool { return from > 3 && !toBroker }, false},
+		"only the voters reach it":  {func(from, to id, toBroker bool) bool { return from > 3 && to == 1 && !toBroker }, 2},
+		"nor the next voter":        {func(from, to id, toBroker bool) bool { return from > 3 && to < 3 && !toBroker }, 3},
+		"one broker does not":       {func(from, to id, toBroker bool) bool { return from == 4 && to == 1 && !toBroker }, metadata.NoBroker},
+		"the others reach no voter": {func(from, _ id, toBroker bool) bool { return from > 3 && !toBroker }, metadata.NoBroker},
 	} {
 		c := newCluster(t, 7, 3)
 		c.drops = test.drops
-		if c.run(timeoutMs); c.decisions[1].Resign {
+		if c.run(timeoutMs); c.decisions[1].Successor != metadata.NoBroker {
 			t.Errorf("%s: it resigns too early", name)
 		}
-		if c.run(timeoutMs); c.decisions[1].Resign != test.want {
-			t.Errorf("%s: got %t", name, !test.want)
+		if c.run(timeoutMs); c.decisions[1].Successor != test.want {
+			t.Errorf("%s: got %d", name, c.decisions[1].Successor)
+		}
+		if c.decisions[2].Successor != metadata.NoBroker {
+			t.Errorf("%s: voter 2 would resign as soon as it is elected", name)
 		}
 	}
 }

@@ -54,7 +54,7 @@ func (j *judge) decide(v View, nowMs int64) (fenced []metadata.Exclusion) {
 		gone := m.isMissing(nowMs)
 		m.verdict.Yield = !gone && h.stakes(m).Needed
 		if !m.verdict.Yield {
-			fenced = append(fenced, metadata.Exclusion{ID: m.From, Epoch: m.BrokerEpoch, Gone: gone, Reason: m.verdict.Reason})
+			fenced = append(fenced, metadata.Exclusion{ID: m.From, Epoch: m.BrokerEpoch, Reason: m.verdict.Reason})
 		}
 	}
 	return fenced
