@@ -100,9 +100,9 @@ func (t *translation) readMounts() mountTable {
 }
 
 // lasts reports whether m exists and outlives the container. A tmpfs or an emptyDir, as is usual
-// with a read-only root, must not attract the data.
+// with a read-only root, must not attract the data. A directory within a tmpfs is the host's.
 func (m *mount) lasts() bool {
-	return m != nil && !m.tmpfs && !strings.Contains(m.root, "kubernetes.io~empty-dir")
+	return m != nil && (!m.tmpfs || m.root != "/") && !strings.Contains(m.root, "kubernetes.io~empty-dir")
 }
 
 // Docker and Podman keep a volume in a directory with its name, and give an anonymous one a random name.

@@ -35,6 +35,7 @@ func TestTranslate_TheNextContainerFindsTheData(t *testing.T) {
 		"data beside an uncovered data": {mounts: volume("kafka", parentVolume), files: pairs{parentLogDir + meta: ofNode1}, want: parentLogDir},
 		"named volumes at both":         {mounts: volume("kafka", parentVolume) + volume("data", defaultLogDir), want: defaultLogDir},
 		"a disk within the parent":      {mounts: volume("kafka", parentVolume) + mountLine("/", defaultLogDir, "xfs"), want: defaultLogDir},
+		"a volume in the host's tmpfs":  {mounts: mountLine("/volumes/mine/_data", parentVolume, "tmpfs") + volume(anonymous, defaultLogDir), want: parentLogDir},
 		"a tmpfs at the parent":         {mounts: mountLine("/", parentVolume, "tmpfs") + volume(anonymous, defaultLogDir), want: defaultLogDir},
 		"an anonymous parent":           {mounts: volume(anonymous, parentVolume) + mountLine("/host", defaultLogDir, "ext4"), want: defaultLogDir},
 
