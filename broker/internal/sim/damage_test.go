@@ -61,7 +61,7 @@ func TestDamage_StopDuringSnapshotTransfer(t *testing.T) {
 
 // In this seed the leader has copied a gap, and makes a late follower start over.
 func TestDamage_LateFollowerOfALogWithAGap(t *testing.T) {
-	w, broken := play(830, harm{files: true, systems: true}, false)
+	w, broken := play(13947, harm{files: true, systems: true}, false)
 	if broken != nil || !w.reached[reachedStartOver] {
 		t.Errorf("the seed has reached %v: %v", w.reached, broken)
 	}

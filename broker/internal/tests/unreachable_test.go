@@ -53,6 +53,7 @@ func TestUnreachable_LeaderBehindAFirewallIsExplained(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := brokertest.NewSeparate(t, brokertest.Combined, brokertest.Broker)
+		c.Configure(map[string]string{"sluice.failover.timeout.ms": "0"}) // or that leader is fenced, with another line
 		c.Route = func(dial ssl.Dialer) ssl.Dialer {
 			return func(ctx context.Context, network, address string) (net.Conn, error) {
 				if address == brokertest.BrokerAddress(0) {
