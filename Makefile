@@ -19,7 +19,7 @@ export CGO_ENABLED := 0
 MAKEFLAGS += --no-print-directory
 # The compiler, the linker, the linter and the unit tests trade memory for time. The parts do not, because
 # the brokers that they start must collect garbage as a user's do.
-build dist test test-outside-broker test-simulations fuzz lint race-build release-binary bin/golangci-lint: export GOGC ?= 400
+build dist test test-outside-broker test-simulations fuzz lint release-binary bin/golangci-lint: export GOGC ?= 400
 
 # The last release, whose documented behaviour and data every later revision must support, and those before it.
 export RELEASE := $(lastword $(RELEASE_COMMITS))
@@ -112,8 +112,8 @@ RACE_PACKAGES := ./...
 # The packages that import sync or context, and those whose tests start whole brokers.
 CONCURRENT = $(shell go list -f '{{.ImportPath}} {{join .Imports " "}}' ./... | awk '/ (sync|context)/ { print $$1 }')
 WITH_CLUSTERS = $(shell go list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... | awk '/broker\/brokertest/ { print $$1 }')
-# Whole brokers are slow under the race detector, and the add-ons would double its build. So CI checks the
-# broker's own concurrent packages, and a release also the other ones and the whole brokers of two packages.
+# Whole brokers are slow under the race detector, and the add-ons would double its build. So one part checks the
+# broker's own concurrent packages, and another the other ones and the whole brokers of two packages.
 RACE_PLAIN = $(filter-out $(WITH_CLUSTERS),$(CONCURRENT))
 RACE_SHORT_PACKAGES = $(filter-out $(OUTSIDE_BROKER),$(RACE_PLAIN))
 RACE_REST_PACKAGES = $(filter $(OUTSIDE_BROKER),$(RACE_PLAIN)) ./broker/internal/tests ./addon/all/tests
@@ -193,7 +193,7 @@ console-screenshots: build console-install ## retake the pictures in docs/guides
 
 # ---- what the targets above, the parts and .ci/run install
 
-.PHONY: system-packages console-install smoke-install race-build release-source release-binary
+.PHONY: system-packages console-install smoke-install release-source release-binary
 
 # Each of these modules pins one tool. It is built for this machine.
 TOOLS := $(addprefix bin/,actionlint cyclonedx-gomod golangci-lint govulncheck stress)
@@ -217,10 +217,6 @@ console-install:
 # The other clients are system packages, a part of Kafka, or installed by PART=rust.
 smoke-install:
 	cd compat-tests && go test -vet=off -count=1 -timeout 40m -v ./clients -run TestInstall -skip 'TestInstall/(kcat|java-tools|rdkafka)'
-
-# Compiles what PART=race-short links and runs.
-race-build:
-	@CGO_ENABLED=1 go list -race -test -export $(RACE_SHORT_PACKAGES) > /dev/null
 
 RELEASES := $(RELEASE)
 # The directories are no targets, because a space in the home directory would break every use of make.
