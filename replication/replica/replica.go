@@ -312,6 +312,15 @@ func (r *Replica) awaitedMember(id partition.BrokerID) (partition.Member, bool) 
 	return m, true
 }
 
+// joiningMember is Set.member for a follower that may join the ISR. A fetch from just before its directory has
+// failed would take it back, and writes would wait for it. A replica that has only resigned goes on fetching.
+func (r *Replica) joiningMember(id partition.BrokerID) (partition.Member, bool) {
+	if p, ok := r.metadata(); ok && assignedTo(p, metadata.BrokerID(id)) == metadata.DirectoryLost {
+		return r.set.member(id)
+	}
+	return r.awaitedMember(id)
+}
+
 // changed notifies listeners and delayed operations. The caller must not hold the write lock.
 func (r *Replica) changed() {
 	r.notifyCommitted()
