@@ -3,8 +3,9 @@
 // A sync of each log for each request would cost as many syncs as the request has partitions. So a
 // Syncer works in rounds. An append writes its segment as usual, tells its Log, and does not wait.
 // A round takes all that has been appended. It syncs a log with many new bytes in place, and copies
-// the new bytes of all others into one frame of the journal, which takes one synchronous write. After
-// a crash, Replay writes the frames back to the segments before any log opens.
+// the new bytes of all others into one frame of the journal, which takes one synchronous write. How many
+// bytes are many depends on the disk; see choice.go. After a crash, Replay writes the frames back to the
+// segments before any log opens.
 //
 // A busy segment keeps its last small appends in a buffer, so even a killed process leaves files that
 // lack acknowledged bytes. The frames have them, and each sync of a segment writes its buffer first.

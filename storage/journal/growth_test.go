@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"sluice/internal/memory"
 	"sluice/storage/journal"
@@ -113,4 +115,56 @@ func TestReplay_WritesEachSegmentOnce(t *testing.T) {
 	n := start(crashed)
 	n.acknowledge("t1", "next")
 	expectLog(t, n, "t1", "[0=first 1=second 2=third 3=next]")
+}
+
+// stream acknowledges records of that size on a disk whose syncs take the given virtual time, and returns how
+// many of them went through a frame. All must survive a power failure.
+func stream(t *testing.T, records, size int, ofLog, ofFrame time.Duration) (framed int) {
+	mem := vfs.NewMem()
+	inPlace := false
+	n := start(errorfs.Wrap(mem, func(op errorfs.Op, name string, _ int) error {
+		switch {
+		case op == errorfs.OpSync && strings.HasSuffix(name, ".log"):
+			inPlace = true
+			time.Sleep(ofLog)
+		case op == errorfs.OpSync:
+			time.Sleep(ofFrame)
+		}
+		return nil
+	}), func(o *journal.Options) {
+		o.Limits = journal.DefaultLimits
+		o.Limits.InPlaceBytes, o.Limits.RaisedInPlaceBytes, o.Limits.PeriodBytes = 1000, 3000, 10_000
+	})
+	n.config.SegmentBytes = 1 << 30
+	n.create("a", 0)
+	for range records {
+		inPlace = false
+		n.acknowledge("a", strings.Repeat("x", size))
+		if !inPlace {
+			framed++
+		}
+	}
+	if kept := len(start(mem.CrashClone(powerFailure)).read("a")); kept != records {
+		t.Errorf("%d of %d records have survived", kept, records)
+	}
+	return framed
+}
+
+func TestStream_IsSyncedInTheFasterWay(t *testing.T) {
+	const records = 300
+	for name, c := range map[string]struct {
+		size           int
+		ofLog, ofFrame time.Duration
+		least, most    int
+	}{
+		"frames are faster":     {2000, 3 * time.Millisecond, time.Millisecond, 250, records},
+		"frames are slower":     {2000, time.Millisecond, 2 * time.Millisecond, 1, 30},
+		"the appends are large": {4000, 3 * time.Millisecond, time.Millisecond, 0, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			if framed := stream(t, records, c.size, c.ofLog, c.ofFrame); framed < c.least || framed > c.most {
+				t.Errorf("%s: %d records were framed, want %d to %d", name, framed, c.least, c.most)
+			}
+		})
+	}
 }

@@ -18,7 +18,9 @@ import (
 const dataDir = "/data"
 
 // smallLimits let a few short appends reach each limit.
-var smallLimits = journal.Limits{InPlaceBytes: 6000, FrameBytes: 9000, FileBytes: 3 * 4096, LargeFileBytes: 3 * 4096, StepBytes: 500, BuffersAtOnce: 2}
+var smallLimits = journal.Limits{
+	InPlaceBytes: 6000, RaisedInPlaceBytes: 6000, FrameBytes: 9000, FileBytes: 3 * 4096, LargeFileBytes: 3 * 4096, StepBytes: 500, BuffersAtOnce: 2,
+}
 
 // A node is a log directory with its Syncer and its logs, driven as a broker drives them. Its methods
 // panic with an error, because the model also runs where a failure is expected.
