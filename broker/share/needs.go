@@ -22,10 +22,11 @@ import (
 // Needs is what the queues need, as of a sweep. It is immutable.
 type Needs struct {
 	// Image and Config are from before the sweep asked the coordinators.
-	Image   *metadata.Image
-	Config  *config.Broker
-	Started map[string]bool // the queues that read a topic
-	Topics  map[string]bool // the topics that they read
+	Image     *metadata.Image
+	Config    *config.Broker
+	Started   map[string]bool // the queues that read a topic
+	Namesakes map[string]bool // those that read the topic of their name
+	Topics    map[string]bool // the topics that they read
 	// From is the first offset that one of them needs, in the partitions that this broker leads. It is at
 	// most the log end offset from before the sweep asked, since later records may be for a later queue.
 	From map[topicpartition.Key]int64
@@ -52,7 +53,11 @@ func (l *Leader) Queued(topic string) bool {
 // next worker makes it do. A deleted dead-letter queue gets its letters if it is created again.
 func (l *Leader) awaitsQueue(n *Needs, topic string) bool {
 	owner := l.Image().Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: topic})[queuewire.Owner]
-	return !n.Started[topic] && (l.Config().IsQueue(l.Image(), topic) || owner == topic && l.receivesLetters(topic))
+	isQueue := l.Config().IsQueue(l.Image(), topic)
+	if owner == topic { // a fetch with a mistaken group ID may have started the queue on another topic
+		return !n.Namesakes[topic] && (isQueue || l.receivesLetters(topic))
+	}
+	return isQueue && !n.Started[topic]
 }
 
 func (l *Leader) receivesLetters(topic string) bool {

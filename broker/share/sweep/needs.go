@@ -17,7 +17,7 @@ import (
 func (s *Sweeper) beginNeeds(image *metadata.Image) *share.Needs {
 	l := s.leader
 	n := &share.Needs{
-		Image: image, Config: l.Config(), Started: map[string]bool{}, Topics: map[string]bool{},
+		Image: image, Config: l.Config(), Started: map[string]bool{}, Namesakes: map[string]bool{}, Topics: map[string]bool{},
 		From: map[topicpartition.Key]int64{}, Last: map[topicpartition.Key]string{},
 	}
 	for t := range image.Topics() {
@@ -40,6 +40,9 @@ func (s *Sweeper) addQueues(n *share.Needs, readers []group.Reader, last map[top
 	for _, r := range readers {
 		if r.Share && s.leader.Config().IsQueue(s.leader.Image(), string(r.Group)) {
 			n.Started[string(r.Group)], n.Topics[r.Topic] = true, true
+			if string(r.Group) == r.Topic {
+				n.Namesakes[r.Topic] = true
+			}
 		}
 	}
 	for key, end := range n.From {
@@ -54,6 +57,7 @@ func (s *Sweeper) addQueues(n *share.Needs, readers []group.Reader, last map[top
 func (s *Sweeper) noteSomeNeeds(n *share.Needs, readers []group.Reader) {
 	if s.needs != nil {
 		maps.Copy(n.Started, s.needs.Started)
+		maps.Copy(n.Namesakes, s.needs.Namesakes)
 		maps.Copy(n.Topics, s.needs.Topics)
 	}
 	s.addQueues(n, readers, nil)

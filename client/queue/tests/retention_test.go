@@ -289,7 +289,7 @@ func TestRetention_WarnsOfADelayThatItCutsShort(t *testing.T) {
 	})
 }
 
-func TestRetention_AStrayFetchLocksOutNoWorker(t *testing.T) {
+func TestRetention_AStrayFetchCostsNoJobAndNoWorker(t *testing.T) {
 	t.Parallel()
 	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.CreateQueue(queue.Spec{Name: "q", Partitions: 1})
@@ -300,6 +300,7 @@ func TestRetention_AStrayFetchLocksOutNoWorker(t *testing.T) {
 		stray := w.Worker("q", "other")
 		w.Take(stray, "record", kgo.AckAccept)
 		stray.Close()
+		w.Equal(startAfter(w, 2*week, "q"), "0")
 		worker := w.Worker("q", "q")
 		w.Take(worker, "job", kgo.AckRelease)
 		worker.Close()
