@@ -168,7 +168,7 @@ var claims = []claim{
 			}
 		}
 	}},
-	{"the exit codes: 0 success, 1 failure, 2 usage error, 3 no broker reached (1 for `sluice wait`, as health checks expect), 4 no such topic, group, transaction or broker", func(u *user) {
+	{"the exit codes: 0 success, 1 failure, 2 usage error, 3 no broker reached or a request timed out (1 for `sluice wait`, as health checks expect), 4 no such topic, group, transaction or broker", func(u *user) {
 		for command, want := range map[string]int{
 			"sluice topic list": 0, "sluice topic create configured": 1, "sluice topic created": 2, "sluice topic list -b localhost:1 --timeout 1s": 3,
 			"sluice wait -b localhost:1 --timeout 1s": 1, "sluice topic describe missing": 4, "sluice transaction describe missing": 4,
