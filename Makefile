@@ -77,13 +77,17 @@ SIMULATION_PACKAGES = $(filter $(call patterns,$(patsubst %/,%,$(dir $(simulatio
 # The linter vets the code, so the tests do not.
 PACKAGES :=
 RUN := .
-.PHONY: test test-all test-outside-broker test-simulations
+.PHONY: test test-all test-rest test-outside-broker test-simulations
 test: ## check formatting and run the broker's tests, or those of PACKAGES that match RUN
 	@unformatted=$$("$$(go env GOROOT)/bin/gofmt" -l cmd addon broker client protocol storage replication internal compat-tests tools) && \
 	  [ -z "$$unformatted" ] || { echo "gofmt these: $$unformatted"; exit 1; }
 	@go test -vet=off -run '$(RUN)' -skip '$(LONG_MODELS)$(if $(PACKAGES)$(filter-out .,$(RUN)),,|^$(SIMULATIONS))' $(or $(PACKAGES),$(BROKER_PACKAGES))
 
-test-all: test test-outside-broker test-simulations ## also test the add-ons, the clients and the commands, and run the simulations
+test-all: test test-rest ## also test the add-ons, the clients and the commands, and run the simulations
+
+# Each ends with one long package, which would leave a core idle.
+test-rest:
+	@$(MAKE) -j2 test-outside-broker test-simulations
 
 test-outside-broker:
 	@go test -vet=off -skip '$(LONG_MODELS)' $(filter $(OUTSIDE_BROKER),$(shell go list ./...))
