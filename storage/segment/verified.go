@@ -104,12 +104,11 @@ func (s *Segment) Verify(from, to int64, e Expected, nowMs int64) (intactTo int6
 		return to, nil
 	}
 	if !s.Buffered(known.to) {
-		f, err := s.log.acquire()
-		if err != nil {
+		if _, err := s.log.acquire(); err != nil {
 			return from, err
 		}
 		defer s.log.release()
-		yieldIfUncached(f, known.to, to)
+		yieldBeforeBacklog(to - known.to)
 	}
 	scanner := verifiers.Get().(*batchscan.Scanner)
 	defer verifiers.Put(scanner)
@@ -131,12 +130,13 @@ func (s *Segment) Verify(from, to int64, e Expected, nowMs int64) (intactTo int6
 	return to, nil
 }
 
-// yieldIfUncached keeps other clients from waiting for the disk while a large range is read. This thread
+// yieldBeforeBacklog keeps other clients from waiting for the disk while a large range is read. This thread
 // has usually just polled the network, and the Go runtime lets it block for 10 ms before another one
-// polls. Yielding starts that one.
-func yieldIfUncached(f vfs.File, from, to int64) {
-	const backlogBytes = 256 << 10 // worth a system call to see whether they are cached
-	if to-from >= backlogBytes && vfs.NeedsDisk(f, to-1) {
+// polls. Yielding starts that one. A probe of whether the range is cached would be a read out of order,
+// which disturbs the kernel's read-ahead.
+func yieldBeforeBacklog(bytes int64) {
+	const backlogBytes = 256 << 10
+	if bytes >= backlogBytes {
 		runtime.Gosched()
 	}
 }
