@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -9,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/addon/registry/schemas"
 	"sluice/broker"
@@ -52,13 +55,48 @@ func TestCheckDefaults_RefusesTwoBrokers(t *testing.T) {
 // The second broker is like a container that is published on another port than it listens on.
 func TestCommands_NameAnAdvertisedAddressOfAnotherCluster(t *testing.T) {
 	t.Parallel()
-	first := brokertest.StartOnLoopback(t, 1, broker.Config{}).Nodes[0]
+	for name, id := range map[string]string{"own IDs": "", "one ID": "5L6g3nShT-eMCtK--X86sw"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			expectMisrouted(t, id)
+		})
+	}
+}
+
+// A port forward has another address than the one that its broker advertises.
+func TestCommands_UseAnAdvertisedAddressOfTheSameBroker(t *testing.T) {
+	t.Parallel()
+	b := brokertest.StartOnLoopback(t, 1, broker.Config{}).Nodes[0]
+	_, port, _ := net.SplitHostPort(b.Address())
+	forward := connect.Target{}
+	toBroker := kgo.Dialer(func(ctx context.Context, network, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, network, b.Address())
+	})
+	if forward.LeadsElsewhere(t.Context(), time.Minute, "127.0.0.1:1", "localhost:"+port, toBroker) {
+		t.Error("the broker counts as another one")
+	}
+}
+
+func expectMisrouted(t *testing.T, clusterID string) {
+	first := brokertest.StartOnLoopback(t, 1, broker.Config{ClusterID: clusterID}).Nodes[0]
 	_, firstPort, _ := net.SplitHostPort(first.Address())
-	second := brokertest.StartOnLoopback(t, 1, broker.Config{Overrides: map[string]string{"advertised.listeners": "PLAINTEXT://localhost:" + firstPort}}).Nodes[0]
+	second := brokertest.StartOnLoopback(t, 1, broker.Config{
+		ClusterID: clusterID, Overrides: map[string]string{"advertised.listeners": "PLAINTEXT://localhost:" + firstPort},
+	}).Nodes[0]
 	_, secondPort, _ := net.SplitHostPort(second.Address())
 	for _, b := range []*broker.Broker{first, second} {
 		if err := b.CreateTopic(t.Context(), broker.Topic{Name: "orders"}); err != nil {
 			t.Fatal(err)
+		}
+	}
+	if clusterID == "" { // among several brokers, only their own refusal shows it
+		c, err := connect.Target{Seeds: []string{second.Address()}}.Client(3 * time.Second)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		if _, err := c.Admin.DeleteTopic(t.Context(), "orders"); !strings.Contains(fmt.Sprint(c.Explain(err)), "another cluster") {
+			t.Error(c.Explain(err))
 		}
 	}
 	for _, command := range []string{"topic delete orders", "produce orders tea", "consume orders --until-end", "doctor"} {

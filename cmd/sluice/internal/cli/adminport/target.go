@@ -10,15 +10,10 @@ import (
 	"net/http"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/config"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/protocol/ext/report"
@@ -108,7 +103,7 @@ func rejectEmpty(cmd *cobra.Command, name string) error {
 // CheckDefaults refuses if the default bootstrap server and the default admin port belong to
 // different brokers, because the user could mean either.
 func (f *Flags) CheckDefaults(ctx context.Context, target connect.Target, admin string) error {
-	facts, _ := describeSeed(ctx, target, f.Timeout) // no broker, no conflict
+	facts, _ := target.DescribeSeed(ctx, f.Timeout) // no broker, no conflict
 	id := report.InstanceID.In(facts)
 	if id == "" {
 		return nil
@@ -122,7 +117,7 @@ func (f *Flags) CheckDefaults(ctx context.Context, target connect.Target, admin 
 // Of returns a client of the verified admin port of the broker at seed.
 func (f *Flags) Of(ctx context.Context, target connect.Target, seed string) (*Client, error) {
 	target.Seeds = []string{seed}
-	facts, err := describeSeed(ctx, target, f.Timeout)
+	facts, err := target.DescribeSeed(ctx, f.Timeout)
 	if exit.Code(err) == exit.Unreachable {
 		return nil, fmt.Errorf("%w; to reach a stopped node, use --admin HOST:PORT alone", err)
 	}
@@ -169,41 +164,4 @@ func (c *Client) verify(ctx context.Context, id string) error {
 		return fmt.Errorf("%s belongs to another broker", c.Address)
 	}
 	return nil
-}
-
-// describeSeed asks the bootstrap server itself: a wrong advertised address may lead to another
-// cluster. Its node id is unknown, so the request names all brokers, and it describes only itself.
-func describeSeed(ctx context.Context, target connect.Target, timeout time.Duration) (map[string]string, error) {
-	c, err := target.Client(timeout, kgo.ClientID(config.AdminLookupClientID))
-	if err != nil {
-		return nil, err
-	}
-	defer c.Close()
-	ctx, cancel := c.Bound(ctx)
-	defer cancel()
-	seed := c.SeedBrokers()[0]
-	cluster, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(ctx, seed)
-	if err != nil {
-		return nil, c.Explain(err)
-	}
-	request := kmsg.NewPtrDescribeConfigsRequest()
-	for _, b := range cluster.Brokers {
-		request.Resources = append(request.Resources, kmsg.DescribeConfigsRequestResource{
-			ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(b.NodeID)),
-			ConfigNames: []string{report.InstanceID.Name(), report.AdminAddress.Name()},
-		})
-	}
-	response, err := request.RequestWith(ctx, seed)
-	if err != nil {
-		return nil, c.Explain(err)
-	}
-	facts := map[string]string{}
-	for _, resource := range response.Resources {
-		for _, entry := range resource.Configs {
-			if entry.Value != nil {
-				facts[entry.Name] = *entry.Value
-			}
-		}
-	}
-	return facts, nil
 }

@@ -115,6 +115,10 @@ func (t Target) open(ctx context.Context, timeout time.Duration, options ...kgo.
 		c.Close()
 		return nil, c.Explain(err)
 	}
+	if err := c.checkAdvertised(bounded); err != nil {
+		c.Close()
+		return nil, err
+	}
 	c.responded = true
 	return c, nil
 }

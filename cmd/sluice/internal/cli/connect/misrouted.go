@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/cmd/sluice/internal/cli/exit"
 )
@@ -59,7 +60,26 @@ func (c *Client) explainMisrouted(err error) error {
 	if address == "" || !follows {
 		return nil
 	}
-	seed := c.Target.Seeds[0]
+	return c.misrouted(c.Target.Seeds[0], address)
+}
+
+// checkAdvertised keeps a command from changing another cluster that has the same IDs.
+func (c *Client) checkAdvertised(ctx context.Context) error {
+	if len(c.DiscoveredBrokers()) != 1 || len(c.SeedBrokers()) != 1 {
+		return nil
+	}
+	cluster, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(ctx, c.SeedBrokers()[0])
+	if err != nil || len(cluster.Brokers) != 1 {
+		return nil //nolint:nilerr // the command's own requests report a broker that fails
+	}
+	seed, advertised := c.dialled.lastReached(), net.JoinHostPort(cluster.Brokers[0].Host, strconv.Itoa(int(cluster.Brokers[0].Port)))
+	if c.Target.LeadsElsewhere(ctx, c.timeout, seed, advertised) {
+		return c.misrouted(seed, advertised)
+	}
+	return nil
+}
+
+func (c *Client) misrouted(seed, address string) error {
 	return exit.With(exit.Unreachable, c.advise("the cluster advertises %s, but that leads to another cluster or broker: %scorrect its advertised.listeners, or run `sluice doctor %s`",
 		address, PublishedPortAdvice(seed, address), seed))
 }

@@ -227,6 +227,9 @@ func (d *diagnosis) identity(e *endpoint, who, change string) {
 	case e.answer.clusterID != d.report.ClusterID:
 		e.Trouble = otherCluster
 		d.add(failure, "advertised-other-cluster", fmt.Sprintf("%s, which leads to a broker of another cluster (%s, not %s)", who, e.answer.clusterID, d.report.ClusterID), change)
+	case e.elsewhere:
+		e.Trouble = otherCluster
+		d.add(failure, "advertised-other-cluster", who+", which leads to a broker of another cluster with the same ID", change)
 	case errors.Is(e.answer.brokerErr, health.ErrOtherBroker):
 		e.Trouble = otherBroker
 		d.add(failure, "advertised-other-broker", who+", which leads to another broker of the cluster", change)

@@ -114,6 +114,9 @@ func (p *prober) examine(ctx context.Context) *report {
 			b := a.brokers[i]
 			r.Brokers[i] = p.probe(ctx, net.JoinHostPort(b.host, fmt.Sprint(b.port)), b.id)
 		})
+		if len(r.Brokers) == 1 && r.Brokers[0].answer != nil {
+			r.Brokers[0].elsewhere = p.target.LeadsElsewhere(ctx, p.step, r.Asked.Address, r.Brokers[0].Address, p.clientOptions...)
+		}
 		r.Unprivileged = slices.ContainsFunc(r.Brokers, func(b *endpoint) bool {
 			return b.answer != nil && errors.Is(b.answer.brokerErr, kerr.ClusterAuthorizationFailed)
 		})

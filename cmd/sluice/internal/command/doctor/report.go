@@ -64,6 +64,7 @@ type endpoint struct {
 
 	unconnected []string // the unreachable IPs
 	login       *loginFailure
+	elsewhere   bool    // connect.Target.LeadsElsewhere
 	answer      *answer // nil if the probe failed
 }
 
