@@ -276,7 +276,7 @@ func causeOfCode(kind report.RefusalKind, code *kerr.Error) cause {
 				"in a classic group the consumer's session.timeout.ms, and otherwise with `sluice config set group NAME consumer.session.timeout.ms=1m` (or streams.session.timeout.ms)",
 		}
 	case kerr.FencedInstanceID, kerr.UnreleasedInstanceID:
-		return cause{reason: "another consumer has the same instance ID", setting: "group.instance.id", change: "give each consumer its own value"}
+		return cause{reason: "another consumer has the same instance ID", setting: "group.instance.id", change: "give each consumer its own value, or restart a killed one only once the group has removed it"}
 	case kerr.IllegalGeneration, kerr.RebalanceInProgress, kerr.StaleMemberEpoch, kerr.FencedMemberEpoch:
 		return cause{reason: "the group keeps rebalancing", setting: "max.poll.interval.ms", change: checkTimeout, retried: true}
 	case kerr.ShareSessionNotFound, kerr.InvalidShareSessionEpoch: // a healthy consumer opens a new session
