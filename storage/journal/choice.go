@@ -1,8 +1,8 @@
 package journal
 
-// No rule knows where a log with about 100 KB of new bytes is synced sooner. In a frame it takes one write for the whole
-// round, but its bytes reach the disk twice. In place it takes a write of each log and of its inode. The first
-// wins where the disk has rate to spare, and the second where it has none. So a Syncer tries both.
+// The faster way to sync about 100 KB of a log depends on the disk. A frame takes one write for the
+// whole round, but its bytes reach the disk twice. A sync in place takes a write of each log and of
+// its inode. Frames win only on a disk with spare bandwidth, so a Syncer measures both.
 
 import "time"
 

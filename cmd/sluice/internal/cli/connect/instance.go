@@ -59,7 +59,8 @@ func (t Target) DescribeSeed(ctx context.Context, timeout time.Duration, options
 func (t Target) LeadsElsewhere(ctx context.Context, timeout time.Duration, asked, advertised string, options ...kgo.Opt) bool {
 	askedHost, askedPort, _ := net.SplitHostPort(asked)
 	host, port, _ := net.SplitHostPort(advertised)
-	if !config.IsLoopback(host) || config.IsLoopback(askedHost) && askedPort == port { // those are spared the requests
+	// Only a loopback address that differs from the one asked can belong to another local broker.
+	if !config.IsLoopback(host) || config.IsLoopback(askedHost) && askedPort == port {
 		return false
 	}
 	var ids [2]string
