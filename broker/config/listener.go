@@ -117,7 +117,7 @@ func differentFamilies(a, b string) bool {
 func parseProtocolMap(text string) (map[string]SecurityProtocol, error) {
 	protocols := make(map[string]SecurityProtocol)
 	for _, pair := range splitCSV(text) {
-		name, protocol, ok := cutLast(pair, ":")
+		name, protocol, ok := strings.CutLast(pair, ":")
 		p := SecurityProtocol(strings.ToUpper(strings.TrimSpace(protocol)))
 		name = strings.ToUpper(strings.TrimSpace(name))
 		switch {
@@ -134,14 +134,6 @@ func parseProtocolMap(text string) (map[string]SecurityProtocol, error) {
 // splitCSV splits at commas and drops empty entries.
 func splitCSV(text string) []string {
 	return slices.DeleteFunc(commaBetween.Split(strings.TrimSpace(text), -1), func(s string) bool { return s == "" })
-}
-
-func cutLast(s, sep string) (before, after string, found bool) {
-	i := strings.LastIndex(s, sep)
-	if i < 0 {
-		return s, "", false
-	}
-	return s[:i], s[i+len(sep):], true
 }
 
 // Voter is one entry of controller.quorum.voters.
@@ -192,7 +184,7 @@ var hostPattern = regexp.MustCompile(`^[0-9a-zA-Z\-%._:]*$`)
 func parseIPOverrides(text string) (map[string]int, error) {
 	limits := make(map[string]int)
 	for _, pair := range splitCSV(text) {
-		host, limit, ok := cutLast(pair, ":")
+		host, limit, ok := strings.CutLast(pair, ":")
 		host, limit = strings.TrimSpace(host), strings.TrimSpace(limit)
 		n, err := strconv.Atoi(limit)
 		if !ok || err != nil || host == "" || !hostPattern.MatchString(host) {

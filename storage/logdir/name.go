@@ -73,17 +73,16 @@ func ParseDirName(name string) (TopicPartition, Kind, error) {
 		if !ok {
 			continue
 		}
-		dot := strings.LastIndexByte(marked, '.')
-		if dot < 0 || dot == len(marked)-1 {
+		unmarked, id, _ := strings.CutLast(marked, ".")
+		if id == "" {
 			return fail("no id before " + suffix)
 		}
-		kind, stem = k, marked[:dot]
+		kind, stem = k, unmarked
 	}
-	dash := strings.LastIndexByte(stem, '-')
-	if dash < 0 {
+	topic, number, found := strings.CutLast(stem, "-")
+	if !found {
 		return fail("no dash")
 	}
-	topic, number := stem[:dash], stem[dash+1:]
 	partition, err := strconv.ParseInt(number, 10, 32)
 	if err != nil || strconv.FormatInt(partition, 10) != number {
 		return fail("no partition number after the last dash")

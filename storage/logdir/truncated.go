@@ -42,11 +42,11 @@ func (d *Dir) RemoveTruncatedExcept(limitMs int64, needed []TopicPartition) (rem
 	}
 	for _, e := range entries {
 		stem, stray := strings.CutSuffix(e.Name(), suffixes[Stray])
-		at := strings.LastIndex(stem, truncatedTag)
-		if !stray || at < 0 {
+		_, when, truncated := strings.CutLast(stem, truncatedTag)
+		if !stray || !truncated {
 			continue
 		}
-		if ms, err := strconv.ParseInt(stem[at+len(truncatedTag):], 10, 64); err != nil || ms > limitMs {
+		if ms, err := strconv.ParseInt(when, 10, 64); err != nil || ms > limitMs {
 			continue
 		}
 		named, _, _ := ParseDirName(e.Name())

@@ -70,8 +70,8 @@ func Acceptable(audit status.Audit, stage ...string) (losses []status.Finding) {
 
 // topicOf reads the subjects "topic orders" and "orders-0".
 func topicOf(subject string) (topic string, found bool) {
-	if dash := strings.LastIndex(subject, "-"); dash > 0 && !strings.Contains(subject, " ") {
-		return subject[:dash], true
+	if topic, _, found := strings.CutLast(subject, "-"); found && topic != "" && !strings.Contains(subject, " ") {
+		return topic, true
 	}
 	return strings.CutPrefix(subject, "topic ")
 }

@@ -125,13 +125,13 @@ func CoordinatorKey(k Key) string {
 
 // ParseCoordinatorKey is the inverse of CoordinatorKey. The group ID may contain colons.
 func ParseCoordinatorKey(text string) (k Key, ok bool) {
-	second := strings.LastIndexByte(text, ':')
-	first := strings.LastIndexByte(text[:max(second, 0)], ':')
-	if first < 0 {
+	rest, indexText, _ := strings.CutLast(text, ":")
+	group, topicText, found := strings.CutLast(rest, ":")
+	if !found {
 		return k, false
 	}
-	topic, topicErr := uuid.Parse(text[first+1 : second])
-	index, indexErr := strconv.ParseInt(text[second+1:], 10, 32)
-	k = Key{Group: text[:first], Topic: topic, Partition: int32(index)}
+	topic, topicErr := uuid.Parse(topicText)
+	index, indexErr := strconv.ParseInt(indexText, 10, 32)
+	k = Key{Group: group, Topic: topic, Partition: int32(index)}
 	return k, topicErr == nil && indexErr == nil && strings.TrimSpace(k.Group) != ""
 }

@@ -388,7 +388,7 @@ func (h *history) compareAcknowledged() {
 			if s.value == "" {
 				continue
 			}
-			by, sequence := s.value[:strings.LastIndexByte(s.value, '/')], s.value[strings.LastIndexByte(s.value, '/')+1:]
+			by, sequence, _ := strings.CutLast(s.value, "/")
 			if sequence != strconv.Itoa(next[by]) {
 				h.fail(ruleSequences, "partition %d: %s at offset %d, where number %d was to follow", p, s.value, offset, next[by])
 			}

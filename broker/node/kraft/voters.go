@@ -48,15 +48,15 @@ func ParseInitialControllers(s, listener string) (quorum.VoterSet, error) {
 		if !ok || err != nil || id < 0 {
 			return problem("it does not begin with the id of a node and @")
 		}
-		colon := strings.LastIndexByte(address, ':')
-		if colon < 0 {
+		hostPort, directoryText, found := strings.CutLast(address, ":")
+		if !found {
 			return problem("it has no directory id")
 		}
-		directory, err := uuid.Parse(address[colon+1:])
+		directory, err := uuid.Parse(directoryText)
 		if err != nil || directory.IsReserved() {
 			return problem("it does not end with a directory id")
 		}
-		host, portText, err := net.SplitHostPort(address[:colon])
+		host, portText, err := net.SplitHostPort(hostPort)
 		if err != nil || host == "" {
 			return problem("it has no host and port")
 		}

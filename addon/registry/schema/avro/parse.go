@@ -109,8 +109,8 @@ func primitive(text string) (kind, bool) {
 }
 
 func qualify(text, space string) name {
-	if dot := strings.LastIndexByte(text, '.'); dot >= 0 {
-		return name{text[:dot], text[dot+1:]}
+	if own, short, found := strings.CutLast(text, "."); found {
+		return name{own, short}
 	}
 	return name{space, text}
 }

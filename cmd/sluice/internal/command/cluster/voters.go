@@ -206,12 +206,12 @@ func parseVoter(text string) (v voter, err error) {
 		return v, wrong
 	}
 	host, port, err := net.SplitHostPort(address)
-	if end := strings.LastIndexByte(address, ':'); err != nil && end >= 0 {
-		v.directory, err = parseDirectoryID(address[end+1:])
+	if hostPort, directory, found := strings.CutLast(address, ":"); err != nil && found {
+		v.directory, err = parseDirectoryID(directory)
 		if err != nil {
 			return v, err
 		}
-		host, port, err = net.SplitHostPort(address[:end])
+		host, port, err = net.SplitHostPort(hostPort)
 	}
 	if err != nil || host == "" {
 		return v, wrong

@@ -99,9 +99,9 @@ func parseVersion(text string) (int, error) {
 
 // cutVersion splits SUBJECT[@VERSION]. A subject whose own name ends like that needs "@latest".
 func cutVersion(text string) (subject string, version int) {
-	if at := strings.LastIndexByte(text, '@'); at >= 0 {
-		if version, err := parseVersion(text[at+1:]); err == nil {
-			return text[:at], version
+	if subject, suffix, found := strings.CutLast(text, "@"); found {
+		if version, err := parseVersion(suffix); err == nil {
+			return subject, version
 		}
 	}
 	return text, schemas.Latest
