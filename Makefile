@@ -100,8 +100,9 @@ test-addon: ## run the unit tests of one add-on and of its commands, as in ADDON
 	@tools/parts/addon '$(ADDON)'
 
 .PHONY: lint
-lint: bin/golangci-lint ## run golangci-lint, which includes go vet, on the main module
+lint: bin/golangci-lint ## run golangci-lint, which includes go vet, and go fix -diff on the main module
 	bin/golangci-lint run ./...
+	go fix -diff ./...
 
 .PHONY: check
 check: test-all lint ## run test-all and lint; use it before a commit

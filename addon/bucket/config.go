@@ -2,7 +2,6 @@ package bucket
 
 import (
 	"sluice/addon/bucket/tier"
-	"sluice/addon/bucket/tier/reader"
 	"sluice/broker/config"
 )
 
@@ -13,10 +12,8 @@ const statesPerAudit = 12
 func tierConfig(b *config.Broker) tier.Config {
 	r := b.Remote()
 	return tier.Config{
-		Limits: reader.Limits{
-			CacheBytes: r.CacheBytes, Threads: r.ReadThreads, MaxPending: r.MaxPendingReads, BytesPerSecond: r.FetchBytesPerSecond,
-			TimeoutMs: r.TimeoutMs, SearchTimeoutMs: b.RemoteListOffsetsTimeoutMs(), FromLastTiered: r.FollowerStartsAtLastTiered,
-		},
+		CacheBytes: r.CacheBytes, Threads: r.ReadThreads, MaxPending: r.MaxPendingReads, BytesPerSecond: r.FetchBytesPerSecond,
+		TimeoutMs: r.TimeoutMs, SearchTimeoutMs: b.RemoteListOffsetsTimeoutMs(), FromLastTiered: r.FollowerStartsAtLastTiered,
 		IntervalMs: r.IntervalMs, BackoffMs: r.BackoffMs, MaxBackoffMs: r.MaxBackoffMs, CopyThreads: r.CopyThreads, DeleteThreads: r.DeleteThreads,
 		CopyBytesPerSecond: r.CopyBytesPerSecond, MetadataPartitions: r.MetadataPartitions,
 		DeleteGraceMs: r.DeleteGraceMs, AuditIntervalMs: statesPerAudit * b.StateUploadIntervalMs(), StateIntervalMs: b.StateUploadIntervalMs(),

@@ -18,7 +18,7 @@ func (a *Addon) runDrill(ctx context.Context) error {
 		return errors.New("a drill needs a node with the broker role")
 	}
 	log := a.env.Log.Named("drill")
-	report, err := a.backups.Restore(ctx, backup.Request{Selection: backup.Selection{At: a.node.Launch().DrillAt}}, func(step string) { log.Info(step) })
+	report, err := a.backups.Restore(ctx, backup.Request{At: a.node.Launch().DrillAt}, func(step string) { log.Info(step) })
 	if err != nil {
 		return fmt.Errorf("drill: %w", err)
 	}

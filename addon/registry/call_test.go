@@ -15,7 +15,7 @@ import (
 // A client repeats a request after a 503, but takes a 422 for a verdict on its schema.
 func TestWork_EndsWithARetriableStatus(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := &call{Server: &Server{Options: Options{Schemas: new(format.Cache)}, working: make(chan struct{}, 1)}, ctx: t.Context()}
+		c := &call{Server: &Server{Schemas: new(format.Cache), working: make(chan struct{}, 1)}, ctx: t.Context()}
 		for spent, want := range map[time.Duration]int{maxWork: 0, maxWork + 1: http.StatusServiceUnavailable} {
 			err := c.work(func(parse catalog.Parser) error {
 				<-time.After(spent)

@@ -8,7 +8,6 @@ import (
 	"sluice/protocol/record"
 	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
-	"sluice/storage/producer"
 )
 
 // logOf has the producer's batches at offsets 6 and 10, with the sequences 2 and 3, and another's at 4 and 8.
@@ -38,8 +37,8 @@ func TestJudge(t *testing.T) {
 	// The producer has epoch 5. Its transaction began at offset 10, and leader epoch 2 ends at offset 20.
 	open := func(change ...func(*entry)) *entry {
 		e := &entry{
-			term:  term{Name: topicpartition.Of("t", 0), topicID: topicID, leaderEpoch: 3},
-			State: producer.State{ProducerID: producerID, ProducerEpoch: 5, LastSequence: 3, CurrentTxnFirstOffset: 10}, verifies: true,
+			Name: topicpartition.Of("t", 0), topicID: topicID, leaderEpoch: 3,
+			ProducerID: producerID, ProducerEpoch: 5, LastSequence: 3, CurrentTxnFirstOffset: 10, verifies: true,
 			epochEnd: func(record.LeaderEpoch) int64 { return 20 },
 			headerAt: logOf(t, 0),
 		}

@@ -211,7 +211,7 @@ func TestOffsets_ReportInParts(t *testing.T) {
 func TestSplit_KeepsAPartitionTogether(t *testing.T) {
 	due := make([]*takeover, takeoversPerCall+2)
 	for i := range due {
-		due[i] = &takeover{term: term{Name: topicpartition.Of("t", int32(i+1)/2)}}
+		due[i] = &takeover{Name: topicpartition.Of("t", int32(i+1)/2)}
 	}
 	if parts := split(due); len(parts) != 2 || len(parts[1].takeovers) != 1 {
 		t.Errorf("%d parts, the first with %d takeovers", len(parts), len(parts[0].takeovers))

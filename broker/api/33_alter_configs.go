@@ -25,7 +25,7 @@ func (h *Handlers) alterConfigsOfCluster(c *pipeline.Context, request *kmsg.Alte
 func replacementOf(request *kmsg.AlterConfigsRequest) *alteration {
 	a := &alteration{validateOnly: request.ValidateOnly}
 	for _, in := range request.Resources {
-		r := alteredResource{ConfigResource: metadata.ConfigResource{Type: metadata.ResourceType(in.ResourceType), Name: in.ResourceName}}
+		r := alteredResource{Type: metadata.ResourceType(in.ResourceType), Name: in.ResourceName}
 		for _, e := range in.Configs {
 			r.edits = append(r.edits, configEdit{name: e.Name, value: e.Value})
 		}

@@ -27,7 +27,7 @@ func (h *Handlers) incrementalAlterConfigsOfCluster(c *pipeline.Context, request
 func incrementOf(request *kmsg.IncrementalAlterConfigsRequest) *alteration {
 	a := &alteration{incremental: true, validateOnly: request.ValidateOnly}
 	for _, in := range request.Resources {
-		r := alteredResource{ConfigResource: metadata.ConfigResource{Type: metadata.ResourceType(in.ResourceType), Name: in.ResourceName}}
+		r := alteredResource{Type: metadata.ResourceType(in.ResourceType), Name: in.ResourceName}
 		for _, e := range in.Configs {
 			r.edits = append(r.edits, configEdit{name: e.Name, op: e.Op, value: e.Value})
 		}

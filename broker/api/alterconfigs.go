@@ -222,7 +222,7 @@ func (e *configEdit) apply(configs map[string]string) *metadata.Error {
 		now = set
 	}
 	members := slices.DeleteFunc(strings.Split(now, ","), func(s string) bool { return s == "" })
-	for _, member := range strings.Split(*e.value, ",") {
+	for member := range strings.SplitSeq(*e.value, ",") {
 		at := slices.Index(members, member)
 		switch {
 		case e.op == kmsg.IncrementalAlterConfigOpAppend && at < 0:

@@ -29,7 +29,7 @@ func (w *partitionsWorld) createWithLayout(topic, layout string) {
 		w.t.Fatal(err)
 	}
 	log := r.Tiered().Log
-	for _, batches := range strings.Split(layout, "|") {
+	for batches := range strings.SplitSeq(layout, "|") {
 		if err := log.Roll(nowMs()+1, nowMs()); err != nil {
 			w.t.Fatal(err)
 		}

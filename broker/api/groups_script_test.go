@@ -180,8 +180,6 @@ func (s *groupScript) sortLists(response kmsg.Response) {
 	}
 }
 
-func at[T any](v T) *T { return &v }
-
 func (s *groupScript) group() string { return s.prefix + "-g" }
 func (s *groupScript) topic() string { return s.prefix + "-t" }
 func (s *groupScript) other() string { return s.prefix + "-t2" }
@@ -200,7 +198,7 @@ func (s *groupScript) join(version int16, member string, instance *string, proto
 
 func (s *groupScript) sync(version int16, member string, generation int32, assign ...string) *kmsg.SyncGroupRequest {
 	r := kmsg.NewPtrSyncGroupRequest()
-	r.Version, r.Group, r.MemberID, r.Generation, r.ProtocolType, r.Protocol = version, s.group(), member, generation, at("consumer"), at("range")
+	r.Version, r.Group, r.MemberID, r.Generation, r.ProtocolType, r.Protocol = version, s.group(), member, generation, new("consumer"), new("range")
 	for _, m := range assign {
 		r.GroupAssignment = append(r.GroupAssignment, kmsg.SyncGroupRequestGroupAssignment{MemberID: m, MemberAssignment: []byte("for " + m[:1])})
 	}
@@ -211,7 +209,7 @@ func (s *groupScript) commit(version int16, group, member string, generation int
 	r := kmsg.NewPtrOffsetCommitRequest()
 	r.Version, r.Group, r.MemberID, r.Generation = version, group, member, generation
 	p := kmsg.NewOffsetCommitRequestTopicPartition()
-	p.Partition, p.Offset, p.LeaderEpoch, p.Metadata = partition, offset, 3, at("meta")
+	p.Partition, p.Offset, p.LeaderEpoch, p.Metadata = partition, offset, 3, new("meta")
 	r.Topics = []kmsg.OffsetCommitRequestTopic{{Topic: topic, TopicID: s.ids[topic], Partitions: []kmsg.OffsetCommitRequestTopicPartition{p}}}
 	return r
 }
@@ -277,7 +275,7 @@ func (s *groupScript) prepare(admin *scriptClient) {
 	}
 	metadata := kmsg.NewPtrMetadataRequest()
 	metadata.Version = 12
-	metadata.Topics = []kmsg.MetadataRequestTopic{{Topic: at(s.other())}}
+	metadata.Topics = []kmsg.MetadataRequestTopic{{Topic: new(s.other())}}
 	ready := func() bool {
 		r := admin.send(metadata)().(*kmsg.MetadataResponse)
 		return r.Topics[0].ErrorCode == 0 && len(r.Topics[0].Partitions) == 3
@@ -335,7 +333,7 @@ func (s *groupScript) firstMember(admin, a *scriptClient) (member string) {
 	bad.Protocol = nil
 	admin.ask("sync without a protocol", bad)
 	bad = s.sync(5, member, 1)
-	bad.Protocol = at("sticky")
+	bad.Protocol = new("sticky")
 	admin.ask("sync with another protocol", bad)
 	a.ask("sync", s.sync(5, member, 1, member))
 	for version := range int16(6) {
@@ -351,7 +349,7 @@ func (s *groupScript) firstMember(admin, a *scriptClient) (member string) {
 	admin.ask("heartbeat of nobody", heartbeatOf(4, s.group(), "x", 1, nil))
 	admin.ask("heartbeat in no group", heartbeatOf(4, "script-none", "x", 1, nil))
 	admin.ask("heartbeat without a group", heartbeatOf(4, "", "x", 1, nil))
-	admin.ask("heartbeat of nobody's instance", heartbeatOf(4, s.group(), member, 1, at("x")))
+	admin.ask("heartbeat of nobody's instance", heartbeatOf(4, s.group(), member, 1, new("x")))
 	return member
 }
 
@@ -365,7 +363,7 @@ func (s *groupScript) offsets(admin, a *scriptClient, member string) {
 	a.ask("commit to no topic", s.commit(8, g, member, 1, "script-none", 0, 42))
 	a.ask("commit to no topic", s.commit(10, g, member, 1, "script-none", 0, 42))
 	big := s.commit(8, g, member, 1, s.topic(), 0, 42)
-	big.Topics[0].Partitions[0].Metadata = at(strings.Repeat("x", 4097))
+	big.Topics[0].Partitions[0].Metadata = new(strings.Repeat("x", 4097))
 	a.ask("commit with large metadata", big)
 	a.ask("commit of another generation", s.commit(8, g, member, 5, s.topic(), 0, 42))
 	a.ask("commit of nobody", s.commit(8, g, "x", 1, s.topic(), 0, 42))
@@ -389,7 +387,7 @@ func (s *groupScript) offsets(admin, a *scriptClient, member string) {
 // staticMember joins a static member and then replaces it.
 func (s *groupScript) staticMember(admin, a *scriptClient, member string) {
 	b := s.dial("B")
-	joinB := b.send(s.join(5, "", at("inst"), "range"))
+	joinB := b.send(s.join(5, "", new("inst"), "range"))
 	// B has joined once the group rebalances.
 	for deadline := time.Now().Add(10 * time.Second); ; {
 		if admin.send(heartbeatOf(4, s.group(), member, 1, nil))().(*kmsg.HeartbeatResponse).ErrorCode != 0 {
@@ -408,21 +406,21 @@ func (s *groupScript) staticMember(admin, a *scriptClient, member string) {
 	s.note("join of a static member", joined)
 	s.note("join of the leader", joinA())
 	syncB := s.sync(3, static, 2)
-	syncB.InstanceID = at("inst")
+	syncB.InstanceID = new("inst")
 	syncedB := b.send(syncB)
 	a.ask("commit before the assignment", s.commit(8, s.group(), member, 2, s.topic(), 0, 44))
 	a.ask("sync of the leader", s.sync(4, member, 2, member, static))
 	s.note("sync of the follower", syncedB())
 
 	again := s.dial("B2")
-	again.ask("join of a successor", s.join(9, "", at("inst"), "range"))
-	admin.ask("heartbeat of the predecessor", heartbeatOf(4, s.group(), static, 2, at("inst")))
-	admin.ask("join of the predecessor", s.join(9, static, at("inst"), "range"))
+	again.ask("join of a successor", s.join(9, "", new("inst"), "range"))
+	admin.ask("heartbeat of the predecessor", heartbeatOf(4, s.group(), static, 2, new("inst")))
+	admin.ask("join of the predecessor", s.join(9, static, new("inst"), "range"))
 	fenced := s.sync(5, static, 2)
-	fenced.InstanceID = at("inst")
+	fenced.InstanceID = new("inst")
 	admin.ask("sync of the predecessor", fenced)
 	commit := s.commit(8, s.group(), static, 2, s.topic(), 0, 42)
-	commit.InstanceID = at("inst")
+	commit.InstanceID = new("inst")
 	admin.ask("commit of the predecessor", commit)
 	admin.ask("describe with a static member", describeOf(4, s.group()))
 }
@@ -461,10 +459,10 @@ func (s *groupScript) leaving(admin *scriptClient, member string) {
 	leave.Group = s.group()
 	for version := int16(3); version <= 5; version++ {
 		leave.Version = version
-		leave.Members = []kmsg.LeaveGroupRequestMember{{InstanceID: at("nope")}, {MemberID: "x"}, {}, {MemberID: "x", InstanceID: at("inst")}}
+		leave.Members = []kmsg.LeaveGroupRequestMember{{InstanceID: new("nope")}, {MemberID: "x"}, {}, {MemberID: "x", InstanceID: new("inst")}}
 		admin.ask("leave as nobody", leave)
 	}
-	leave.Members = []kmsg.LeaveGroupRequestMember{{InstanceID: at("inst")}}
+	leave.Members = []kmsg.LeaveGroupRequestMember{{InstanceID: new("inst")}}
 	admin.ask("leave by instance id", leave)
 	leave.MemberID = member
 	for version := range int16(3) {

@@ -410,9 +410,9 @@ func newBatch(t testing.TB, values ...string) record.Batch {
 }
 
 func plainOptions() batchOptions {
-	return batchOptions{BuilderOptions: record.BuilderOptions{
+	return batchOptions{
 		ProducerID: record.NoProducerID, ProducerEpoch: record.NoProducerEpoch, BaseSequence: record.NoSequence, LeaderEpoch: record.NoLeaderEpoch,
-	}}
+	}
 }
 
 func sequenced(id int64, epoch int16, sequence int32) batchOptions {

@@ -87,7 +87,7 @@ func (s *shareParts) get(id topicpartition.Key) *sharePart {
 			s.byTopic[id.TopicID] = i
 			s.topics = append(s.topics, nil)
 		}
-		s.byID[id] = &sharePart{Fetched: share.Fetched{Key: id}}
+		s.byID[id] = &sharePart{Key: id}
 		s.topics[i] = append(s.topics[i], s.byID[id])
 	}
 	return s.byID[id]
@@ -95,7 +95,7 @@ func (s *shareParts) get(id topicpartition.Key) *sharePart {
 
 func (p *sharePart) addAck(first, last int64, types []int8) {
 	p.hadAcks = true
-	p.acks = append(p.acks, delivery.Ack{Range: delivery.Range{First: first, Last: last}, Types: types})
+	p.acks = append(p.acks, delivery.Ack{First: first, Last: last, Types: types})
 }
 
 // acknowledge applies the acknowledgements. It runs on the connection's reader, to keep their order.

@@ -38,7 +38,7 @@ func TestCreateTopics_WithConfigsChangesAllOrNothing(t *testing.T) {
 		h := securedHandlers(t, acl.AlterConfigs.On(acl.Group, "q"), acl.Create.On(acl.Topic, "x"), acl.Create.On(acl.Topic, "y"))
 		before := h.Controller.Image().TopicCount()
 		r := apitest.CreateTopics(apitest.TopicRequest("x", 1, 1), apitest.TopicRequest("y", 1, 1))
-		w := with{Topics: 2, GroupChange: queuewire.GroupChange{Group: []byte("q"), Configs: map[string][]byte{queuewire.Enable: []byte("true")}}}
+		w := with{Topics: 2, Group: []byte("q"), Configs: map[string][]byte{queuewire.Enable: []byte("true")}}
 		c.change(r, &w)
 		queuewire.Put(&r.UnknownTags, w)
 		response := apitest.Ask[*kmsg.CreateTopicsResponse](apitest.ServeOn(t, h, "PLAINTEXT")(), r)

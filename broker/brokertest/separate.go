@@ -174,15 +174,16 @@ func (s *Separate) StartEmpty(id int32) {
 // Secure enables ACLs, and SASL PLAIN on both listeners. There are the super user admin, as which
 // Client logs in, and the given users. Nodes log in as nodeUser. Every password is "secret".
 func (s *Separate) Secure(nodeUser string, users ...string) {
-	jaas := fmt.Sprintf(`org.apache.kafka.common.security.plain.PlainLoginModule required username=%q password="secret"`, nodeUser)
+	var accounts []string
 	for _, name := range slices.Compact(append([]string{"admin", nodeUser}, users...)) {
 		s.users = append(s.users, broker.User{Name: name, Password: "secret"})
-		jaas += fmt.Sprintf(` user_%s="secret"`, name)
+		accounts = append(accounts, fmt.Sprintf(`user_%s="secret"`, name))
 	}
+	jaas := fmt.Sprintf(`org.apache.kafka.common.security.plain.PlainLoginModule required username=%q password="secret" %s;`, nodeUser, strings.Join(accounts, " "))
 	s.Configure(map[string]string{
 		"listener.security.protocol.map": "BROKER:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT", "sasl.enabled.mechanisms": "PLAIN",
 		"sasl.mechanism.inter.broker.protocol": "PLAIN", "sasl.mechanism.controller.protocol": "PLAIN",
-		"listener.name.broker.plain.sasl.jaas.config": jaas + ";", "listener.name.controller.plain.sasl.jaas.config": jaas + ";",
+		"listener.name.broker.plain.sasl.jaas.config": jaas, "listener.name.controller.plain.sasl.jaas.config": jaas,
 		"authorizer.class.name": config.StandardAuthorizer, "super.users": "User:admin",
 	})
 }

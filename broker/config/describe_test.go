@@ -63,7 +63,7 @@ func TestV26_DescriptionsAreKafkas(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, golden2, _ := strings.Cut(string(golden), "\n== ")
-	for _, section := range strings.Split(golden2, "\n== ") {
+	for section := range strings.SplitSeq(golden2, "\n== ") {
 		title, body, _ := strings.Cut(section, "\n")
 		if diff := cmp.Diff(strings.Split(strings.TrimSuffix(body, "\n"), "\n"), got[title]); diff != "" {
 			t.Errorf("%s (-Kafka +Sluice):\n%s", title, diff)

@@ -6,7 +6,6 @@ import (
 	"errors"
 
 	"sluice/addon/recovery/nodedisk"
-	"sluice/addon/recovery/plan"
 	"sluice/broker"
 	"sluice/broker/node"
 	"sluice/storage/vfs"
@@ -55,7 +54,7 @@ func RecoverFromQuorumLoss(ctx context.Context, c broker.Config, loss QuorumLoss
 		return QuorumRecovery{}, err
 	}
 	request := nodedisk.Request{
-		Account: plan.Account{Lost: loss.Lost, Skip: loss.Skip}, Reports: reports,
+		Lost: loss.Lost, Skip: loss.Skip, Reports: reports,
 		Apply: loss.Apply, AcceptLoss: loss.AcceptLoss,
 	}
 	n, err := openDisks(ctx, c)

@@ -31,9 +31,7 @@ func (n *Node) newPulses() *lifecycle.Pulses {
 	voters, brokers := transport.New(n.pulseOptions(n.static.ControllerListenerName())), transport.New(toBrokers)
 	n.closers = append(n.closers, voters.Close, brokers.Close)
 	return lifecycle.NewPulses(lifecycle.PulseOptions{
-		Settings: liveness.Settings{
-			ID: n.nodeID(), TimeoutMs: n.static.FailoverTimeoutMs, SessionMs: n.static.BrokerSessionTimeoutMs, Listener: n.static.InterBrokerListenerName,
-		},
+		ID: n.nodeID(), TimeoutMs: n.static.FailoverTimeoutMs, SessionMs: n.static.BrokerSessionTimeoutMs, Listener: n.static.InterBrokerListenerName,
 		ClusterID: n.clusterID, Voters: voters, Brokers: brokers, Disks: n.disks, Leaders: &n.leaders,
 		Image: func() *metadata.Image { return n.controller.Image() },
 		View:  n.viewForPulses, Act: n.actOnPulses, NowMs: monotonicMs(),

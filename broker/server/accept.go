@@ -95,7 +95,7 @@ func (s *Server) start(l *listener, socket net.Conn, got room) {
 		l.config.limitSendBuffer(tcp)
 	}
 	if l.config.TLS != nil {
-		socket = tls.Server(&handshakeSocket{backlogSocket: backlogSocket{Conn: socket}}, l.config.TLS)
+		socket = tls.Server(&handshakeSocket{Conn: socket}, l.config.TLS)
 	}
 	c := newConn(s, &l.config, socket)
 	if got == roomSpare {
@@ -108,9 +108,7 @@ func (s *Server) start(l *listener, socket net.Conn, got room) {
 	s.open.conns[c] = struct{}{}
 	s.open.Unlock()
 	s.observer.ConnectionOpened(l.config.Name)
-	s.wait.Add(1)
-	go func() {
-		defer s.wait.Done()
+	s.wait.Go(func() {
 		c.serve()
 		c.reader.resize(0)
 		c.releaseConnectionMemory()
@@ -119,7 +117,7 @@ func (s *Server) start(l *listener, socket net.Conn, got room) {
 		s.open.Unlock()
 		s.admission.release(&l.config, ip)
 		s.observer.ConnectionClosed(l.config.Name)
-	}()
+	})
 }
 
 // tlsUnsentBytes is how much the kernel queues for a TLS connection, beyond the bytes in flight.

@@ -298,11 +298,7 @@ func (s *Server) Addrs(name string) []net.Addr {
 func (s *Server) Serve() {
 	for _, l := range s.listeners {
 		for _, bound := range l.bound {
-			s.wait.Add(1)
-			go func() {
-				defer s.wait.Done()
-				s.acceptLoop(l, bound)
-			}()
+			s.wait.Go(func() { s.acceptLoop(l, bound) })
 		}
 	}
 }

@@ -113,7 +113,7 @@ func (p *sharePartition) restoreLeasesLocked(w *delivery.Window, saved []sharest
 	for i, l := range saved {
 		leftMs := min(max(l.UntilMs, wallMs)-wallMs, jobcall.MaxLeaseMs) // whatever the last leader's clock said
 		leases[i] = delivery.SavedLease{
-			Claim:   delivery.Claim{Offset: l.Offset, Deliveries: l.Deliveries, Holder: holderName(l.Holder)},
+			Offset: l.Offset, Deliveries: l.Deliveries, Holder: holderName(l.Holder),
 			UntilMs: nowMs + leftMs,
 		}
 		p.receipts[l.Offset] = receipt{saved: true}

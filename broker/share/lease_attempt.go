@@ -60,7 +60,7 @@ func (r *receiver) repeat(partitions []*sharePartition) {
 			r.holder = leases[0].Holder
 			r.repeatsMs = leases[0].ReceivedMs
 			for _, l := range leases {
-				r.grants = append(r.grants, delivery.Grant{Range: delivery.Range{First: l.Offset, Last: l.Offset}, Deliveries: l.Deliveries})
+				r.grants = append(r.grants, delivery.Grant{First: l.Offset, Last: l.Offset, Deliveries: l.Deliveries})
 			}
 		})
 	}

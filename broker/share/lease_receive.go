@@ -223,7 +223,7 @@ func (r *receiver) confirm() error {
 				}
 				firstMs := p.holdLocked(lease, r.LeaseMs)
 				if r.LeaseMs == 0 {
-					release := delivery.Ack{Range: delivery.Range{First: offset, Last: offset}, Types: []int8{delivery.Release}}
+					release := delivery.Ack{First: offset, Last: offset, Types: []int8{delivery.Release}}
 					_, _ = w.Acknowledge(r.leader.nowMs(), rulesOf(p.settings), holderName(r.holder), []delivery.Ack{release}) // it is held
 				}
 				r.result.Received = append(r.result.Received, jobcall.Received{Lease: lease, FirstReceivedMs: firstMs})

@@ -124,7 +124,7 @@ func (p *sharePartition) changeLocked(c jobcall.Change, standing delivery.Standi
 		l.acknowledged[delivery.Accept].Add(1)
 	case c.Undo:
 		// A lease that has ended needs nothing, and a release would end the lease of the next holder.
-		grant := delivery.Grant{Range: delivery.Range{First: c.Offset, Last: c.Offset}, Deliveries: c.Deliveries}
+		grant := delivery.Grant{First: c.Offset, Last: c.Offset, Deliveries: c.Deliveries}
 		p.queue.Revoke(l.Clock.NowMs(), holderName(c.Holder), []delivery.Grant{grant}, false)
 	case holder != "" && !strings.HasPrefix(holder, leasePrefix):
 		return jobcall.Lost

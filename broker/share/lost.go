@@ -43,7 +43,7 @@ func (p *sharePartition) lacksLogEpoch(saved sharestate.State) bool {
 // if the share coordinator has lost it: the group coordinator does so only once.
 func (p *sharePartition) readState() (sharestate.State, error) {
 	l := p.leader
-	read := sharestate.Request{Op: sharestate.Read, Key: p.key, State: sharestate.State{LeaderEpoch: int32(p.leaderEpoch)}}
+	read := sharestate.Request{Op: sharestate.Read, Key: p.key, LeaderEpoch: int32(p.leaderEpoch)}
 	saved, err := l.State.Do(p.ctx, read)
 	if !errors.Is(err, kerr.InvalidRequest) {
 		return saved, err
@@ -57,7 +57,7 @@ func (p *sharePartition) readState() (sharestate.State, error) {
 		return saved, err
 	}
 	// Any state that has appeared since the read has a higher state epoch, and fences this request.
-	_, err = l.State.Do(p.ctx, sharestate.Request{Op: sharestate.Initialize, Key: p.key, State: sharestate.State{StartOffset: start}})
+	_, err = l.State.Do(p.ctx, sharestate.Request{Op: sharestate.Initialize, Key: p.key, StartOffset: start})
 	if err == nil {
 		p.logger().Warn("the share coordinator has lost the group's state; starting again", zap.Int64("start_offset", start))
 	} else if !errors.Is(err, kerr.FencedStateEpoch) {

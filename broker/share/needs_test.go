@@ -44,7 +44,7 @@ func TestNeededFrom_TrustsASweepOnlyWhileItsPartitionIsTheSame(t *testing.T) {
 		}
 		replay(&logrecord.TopicRecord{Name: "events", TopicID: key.TopicID}, partition,
 			&logrecord.ConfigRecord{ResourceType: int8(metadata.GroupResource), ResourceName: "q", Name: queuewire.Enable, Value: new("true")})
-		l := &Leader{Options: Options{Image: machine.Image, Config: func() *config.Broker { return settings }}}
+		l := &Leader{Image: machine.Image, Config: func() *config.Broker { return settings }}
 		l.SetNeeds(&Needs{Image: machine.Image(), Config: settings, From: map[topicpartition.Key]int64{key: 5}})
 		replay(c.change)
 		if got := l.NeededFrom("events", key); got != c.want {
@@ -69,7 +69,7 @@ func TestQueued_AQueueThatIsNotStartedHoldsTheTopicOfItsName(t *testing.T) {
 			}
 		}
 		machine.Publish(1)
-		l := &Leader{Options: Options{Image: machine.Image, Config: func() *config.Broker { return settings }}}
+		l := &Leader{Image: machine.Image, Config: func() *config.Broker { return settings }}
 		l.SetNeeds(&Needs{})
 		if got := l.Queued(name); got != want {
 			t.Errorf("topic %s is held: %v", name, got)

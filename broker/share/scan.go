@@ -96,8 +96,8 @@ func (p *sharePartition) scan(s *partlog.Slice, wanted delivery.Range, committed
 		}
 		isAborted := aborted.observe(b)
 		x.extents = append(x.extents, delivery.Extent{
-			Range: delivery.Range{First: max(next, b.BaseOffset()), Last: b.LastOffset()},
-			Skip:  isAborted || b.Count() == 0,
+			First: max(next, b.BaseOffset()), Last: b.LastOffset(),
+			Skip: isAborted || b.Count() == 0,
 		})
 		at += size
 		x.bounds = append(x.bounds, at)

@@ -47,7 +47,7 @@ func (g *Group) Diagnose(e Evidence) Diagnosis {
 	if e.Period < MinPeriod {
 		e.Earlier = nil
 	}
-	d := diagnoser{Group: g, Evidence: e, Diagnosis: Diagnosis{Rates: g.rates(e)}}
+	d := diagnoser{Group: g, Evidence: e, Rates: g.rates(e)}
 	if d.Rates != nil && g.looksReset(e) {
 		d.Rates.Consumed = Unknown
 	}

@@ -22,7 +22,7 @@ func TestLagSums_EqualThoseOfSetLag(t *testing.T) {
 			logs[topic] = offsets.Topic{Partitions: map[int32]offsets.Log{}, Err: rarely()}
 			for partition := range r.Int32N(4) {
 				start := r.Int64N(5)
-				logs[topic].Partitions[partition] = offsets.Log{Range: offsets.Range{Start: start, End: start + r.Int64N(9)}, Err: rarely()}
+				logs[topic].Partitions[partition] = offsets.Log{Start: start, End: start + r.Int64N(9), Err: rarely()}
 			}
 			if r.IntN(2) == 0 {
 				g.Members[0].Subscription = append(g.Members[0].Subscription, topic)

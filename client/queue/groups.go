@@ -135,8 +135,8 @@ func (c *Client) DeleteNamedGroups(ctx context.Context, names ...string) ([]Dele
 	if configs, _ := c.settings(ctx, name); queuewire.CreatedBySQS(configs) {
 		return results, nil
 	}
-	result := DeletedGroup{DeleteGroupResponse: kadm.DeleteGroupResponse{Group: name}, Warning: c.PreviewDeleteGroups(ctx, names)[name]}
-	result.Err = c.DeleteProgress(ctx, name)
+	warning := c.PreviewDeleteGroups(ctx, names)[name]
+	result := DeletedGroup{Group: name, Warning: warning, Err: c.DeleteProgress(ctx, name)}
 	if result.Err != nil {
 		result.Warning = ""
 	}

@@ -20,7 +20,7 @@ func (c *Client) Original(ctx context.Context, name string, letter Letter) (*kgo
 	if err != nil {
 		return nil, err
 	}
-	r := redrive{backlog: backlog{client: c, queue: name, topic: topic}}
+	r := redrive{client: c, queue: name, topic: topic}
 	r.sources, err = c.sources(ctx, name)
 	if err != nil {
 		return nil, err

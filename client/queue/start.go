@@ -58,9 +58,8 @@ func (c *Client) reading(ctx context.Context, name string, inspect *queuewire.In
 	}
 	ends, err := offsetsOf(c.admin.ListEndOffsets(ctx, name))
 	for _, start := range from.offsets.Sorted() {
-		p := Partition{Topic: name, Partition: start.Partition, StartOffset: start.At}
-		p.Unscanned = max(0, ends[name][start.Partition].At-start.At)
-		r.partitions = append(r.partitions, p)
+		unscanned := max(0, ends[name][start.Partition].At-start.At)
+		r.partitions = append(r.partitions, Partition{Topic: name, Partition: start.Partition, StartOffset: start.At, Unscanned: unscanned})
 	}
 	return r, err
 }
@@ -151,7 +150,7 @@ type position struct {
 }
 
 func beginningOf(created kmsg.CreateTopicsResponseTopic) *position {
-	from := &position{Start: queuewire.Start{TopicID: created.TopicID}}
+	from := &position{TopicID: created.TopicID}
 	for partition := range created.NumPartitions {
 		from.offsets.Add(kadm.Offset{Topic: created.Topic, Partition: partition})
 	}

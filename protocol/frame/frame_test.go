@@ -10,20 +10,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-func text(s string) *string { return &s }
-
 // Headers of each version round-trip and leave the body intact.
 func TestRequestHeader_RoundTrip(t *testing.T) {
 	for _, h := range []RequestHeader{
 		{Key: 7, Version: 0, CorrelationID: 9}, // version 0: no client id
-		{Key: 7, Version: 1, CorrelationID: -1, ClientID: text("c")},
-		{Key: 3, Version: 1, CorrelationID: 1, ClientID: text("client")},
+		{Key: 7, Version: 1, CorrelationID: -1, ClientID: new("c")},
+		{Key: 3, Version: 1, CorrelationID: 1, ClientID: new("client")},
 		{Key: 3, Version: 1, CorrelationID: 1, ClientID: nil},
-		{Key: 3, Version: 9, CorrelationID: 1 << 30, ClientID: text("")},
-		{Key: 18, Version: 3, CorrelationID: 1, ClientID: text("ü")},
-		{Key: 18, Version: 127, CorrelationID: 1, ClientID: text("from the future")},
-		{Key: 18, Version: -1, CorrelationID: 1, ClientID: text("x")},
-		{Key: 999, Version: 5, CorrelationID: 1, ClientID: text("unknown key")},
+		{Key: 3, Version: 9, CorrelationID: 1 << 30, ClientID: new("")},
+		{Key: 18, Version: 3, CorrelationID: 1, ClientID: new("ü")},
+		{Key: 18, Version: 127, CorrelationID: 1, ClientID: new("from the future")},
+		{Key: 18, Version: -1, CorrelationID: 1, ClientID: new("x")},
+		{Key: 999, Version: 5, CorrelationID: 1, ClientID: new("unknown key")},
 	} {
 		b := append(AppendRequestHeader(nil, h), "body"...)
 		got, body, err := ParseRequestHeader(b, nil)
@@ -47,7 +45,7 @@ func TestRequestHeader_SameAsKmsg(t *testing.T) {
 			}
 			request.SetVersion(version)
 			framed := formatter.AppendRequest(nil, request, 5)
-			h, body, err := ParseRequestHeader(framed[LengthBytes:], text("me"))
+			h, body, err := ParseRequestHeader(framed[LengthBytes:], new("me"))
 			if err != nil || h.Key != key || h.Version != version || h.CorrelationID != 5 || !bytes.Equal(body, request.AppendTo(nil)) {
 				t.Errorf("%s v%d: header %+v, error %v", kmsg.NameForKey(key), version, h, err)
 			}
@@ -132,7 +130,7 @@ func TestLength(t *testing.T) {
 
 // Parsing returns an error, or a header whose encoding is a prefix of the input apart from skipped tags.
 func FuzzParseRequestHeader(f *testing.F) {
-	for _, h := range []RequestHeader{{Key: 7}, {Key: 3, Version: 1, ClientID: text("client")}, {Key: 18, Version: 3, CorrelationID: 1, ClientID: text("x")}} {
+	for _, h := range []RequestHeader{{Key: 7}, {Key: 3, Version: 1, ClientID: new("client")}, {Key: 18, Version: 3, CorrelationID: 1, ClientID: new("x")}} {
 		f.Add(AppendRequestHeader(nil, h))
 	}
 	f.Add([]byte{0, 3, 0, 9, 0, 0, 0, 1, 0xff, 0xff, 2, 0, 1, 9, 1, 2, 9, 9})
@@ -153,8 +151,8 @@ func FuzzParseRequestHeader(f *testing.F) {
 }
 
 func BenchmarkParseRequestHeader(b *testing.B) {
-	header := AppendRequestHeader(nil, RequestHeader{Key: 1, Version: 17, CorrelationID: 1, ClientID: text("consumer-group-1")})
-	before := text("consumer-group-1")
+	header := AppendRequestHeader(nil, RequestHeader{Key: 1, Version: 17, CorrelationID: 1, ClientID: new("consumer-group-1")})
+	before := new("consumer-group-1")
 	b.ReportAllocs()
 	for b.Loop() {
 		if _, _, err := ParseRequestHeader(header, before); err != nil {

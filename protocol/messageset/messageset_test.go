@@ -25,8 +25,8 @@ func must[T any](v T, err error) T {
 }
 
 func entry(format Format, codec compress.Codec, value []byte) []byte {
-	m := message{format: format, codec: codec}
-	m.Value = must(compress.Compress(nil, codec, compress.DefaultLevel, value))
+	m := message{format: format, codec: codec,
+		Value: must(compress.Compress(nil, codec, compress.DefaultLevel, value))}
 	return m.appendTo(nil)
 }
 

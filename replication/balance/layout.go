@@ -175,7 +175,7 @@ func (b *broker) nextDisk() (next *disk) {
 func (l *layout) broker(id int32) *broker {
 	at, found := slices.BinarySearchFunc(l.brokers, id, func(b *broker, id int32) int { return cmp.Compare(b.ID, id) })
 	if !found {
-		l.brokers = slices.Insert(l.brokers, at, &broker{Broker: Broker{ID: id, State: Gone}})
+		l.brokers = slices.Insert(l.brokers, at, &broker{ID: id, State: Gone})
 	}
 	return l.brokers[at]
 }

@@ -220,7 +220,7 @@ func (pl *planner) step(p *partition, reason Reason, to *broker) (taken bool) {
 		pl.expect(to, p)
 	}
 	if p.move == nil {
-		p.move = &Move{Placement: Placement{Topic: p.ID.Topic, Partition: p.ID.Partition, Before: p.ids()}, Reason: reason}
+		p.move = &Move{Topic: p.ID.Topic, Partition: p.ID.Partition, Before: p.ids(), Reason: reason}
 		pl.moved = append(pl.moved, p)
 	}
 	return true

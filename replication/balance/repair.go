@@ -158,7 +158,7 @@ func (pl *planner) destination(p *partition, at, rackChange int) (best *broker) 
 // separateRacks moves replicas that share a rack to one that the partition lacks.
 func (pl *planner) separateRacks() {
 	for _, p := range pl.partitions {
-		for at := len(p.replicas) - 1; at >= 0; at-- { // the preferred leader last
+		for at := range slices.Backward(p.replicas) { // the preferred leader last
 			if sharesRack := p.rackChange(at, new(broker)) < 0; !sharesRack || !pl.movable(p) {
 				continue
 			}

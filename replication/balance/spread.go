@@ -31,7 +31,7 @@ func Spread(partitions []Placement, brokers []int32, racks map[int32]string, fac
 	}
 	// All kept replicas are placed before any new one, so that the new ones see the true counts.
 	for _, given := range partitions {
-		p := &partition{Partition: Partition{ID: given.ID()}}
+		p := &partition{ID: given.ID()}
 		l.partitions = append(l.partitions, p)
 		for _, id := range given.Before {
 			if slices.Contains(brokers, id) && len(p.replicas) < cmp.Or(factor, len(given.Before)) {
@@ -66,7 +66,7 @@ func (p *partition) isOn(b *broker) bool { return slices.Contains(p.replicas, b)
 // decreases, so repeated calls terminate.
 func (l *layout) spreadReplicas() (moved bool) {
 	for _, p := range l.partitions {
-		for at := len(p.replicas) - 1; at >= 0; at-- { // the preferred leader last
+		for at := range slices.Backward(p.replicas) { // the preferred leader last
 			for _, to := range l.brokers {
 				ofTopic, all := p.replicas[at].replicas.gaps(&to.replicas, p.ID.Topic)
 				if !p.isOn(to) && cmp.Or(p.rackChange(at, to), 1-ofTopic, 1-all) < 0 {

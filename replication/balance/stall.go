@@ -21,7 +21,7 @@ func (s Stall) String() string { return obstacle{problem: s.Problem, first: s.ID
 
 // Cancellation returns the move that cancels the reassignment.
 func (s Stall) Cancellation() Move {
-	return Move{Placement: Placement{Topic: s.ID.Topic, Partition: s.ID.Partition}}
+	return Move{Topic: s.ID.Topic, Partition: s.ID.Partition}
 }
 
 // Stalls returns the stalled reassignments, by partition. lost reports whether the caller has given up

@@ -32,7 +32,7 @@ func TestStalls(t *testing.T) {
 	} {
 		m := newModel(4)
 		m.add("t", 990, 0, 1)
-		m.start(Move{Placement: Placement{Topic: "t", Before: []int32{0, 1}, Replicas: []int32{2, 3}}})
+		m.start(Move{Topic: "t", Before: []int32{0, 1}, Replicas: []int32{2, 3}})
 		for i := range m.brokers {
 			m.brokers[i].State = map[byte]State{'u': Up, 'd': Down, 'g': Gone}[test.states[i]]
 		}
@@ -55,8 +55,8 @@ func TestWatch_OnlyAGrowingCopyIsProgress(t *testing.T) {
 	m := newModel(3)
 	m.add("t", 1000, 0)
 	m.add("other", 1000, 2)
-	m.start(Move{Placement: Placement{Topic: "t", Before: []int32{0}, Replicas: []int32{1}}})
-	m.start(Move{Placement: Placement{Topic: "other", Partition: 1, Before: []int32{2}, Replicas: []int32{1}}})
+	m.start(Move{Topic: "t", Before: []int32{0}, Replicas: []int32{1}})
+	m.start(Move{Topic: "other", Partition: 1, Before: []int32{2}, Replicas: []int32{1}})
 	w := Watch{Drain: []int32{0}, LimitMs: 10}
 	for nowMs := range int64(40) {
 		c := m.cluster()

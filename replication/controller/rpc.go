@@ -260,8 +260,7 @@ func endpoint(name, host string, port uint16) record.VoterEndpoint {
 
 func description(code int16) *string {
 	text := "The server experienced an unexpected error when processing the request."
-	var known *kerr.Error
-	if errors.As(kerr.ErrorForCode(code), &known) {
+	if known, ok := errors.AsType[*kerr.Error](kerr.ErrorForCode(code)); ok {
 		text = metadata.ErrorText(known)
 	}
 	return &text

@@ -327,7 +327,7 @@ func (m *Machine) applyOp(r ConfigResource, op kmsg.IncrementalAlterConfigsReque
 		now = standard
 	}
 	parts := slices.DeleteFunc(strings.Split(now, ","), func(s string) bool { return s == "" })
-	for _, value := range strings.Split(*op.Value, ",") {
+	for value := range strings.SplitSeq(*op.Value, ",") {
 		i := slices.Index(parts, value)
 		switch {
 		case op.Op == kmsg.IncrementalAlterConfigOpAppend && i < 0:

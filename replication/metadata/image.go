@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"iter"
+	"maps"
 
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
@@ -149,11 +150,7 @@ func (i *Image) ConfigResources() iter.Seq2[ConfigResource, map[string]string] {
 // FinalizedFeatures returns a copy of the nonzero finalized levels and their epoch, which is a
 // metadata offset.
 func (i *Image) FinalizedFeatures() (levels map[string]int16, epoch int64) {
-	levels = make(map[string]int16, btree.Len(i.features))
-	for name, level := range btree.All(i.features) {
-		levels[name] = level
-	}
-	return levels, i.offset
+	return maps.Collect(btree.All(i.features)), i.offset
 }
 
 // FeatureLevel is the finalized level of a feature, 0 when it is not finalized.

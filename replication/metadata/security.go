@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"iter"
+	"maps"
 	"slices"
 	"strings"
 
@@ -105,9 +106,7 @@ func (m *Machine) replayQuota(r *logrecord.ClientQuotaRecord) error {
 	key := quotaKey(entity)
 	next := &ClientQuota{Entity: entity, Values: map[string]float64{}}
 	if before, found := btree.Get(m.next.security.quotas, key); found {
-		for name, value := range before.Values {
-			next.Values[name] = value
-		}
+		maps.Copy(next.Values, before.Values)
 	}
 	if r.Remove {
 		delete(next.Values, r.QuotaKey)

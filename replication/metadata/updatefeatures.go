@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"fmt"
+	"maps"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -23,10 +24,7 @@ const (
 func UpdateFeatures(req *kmsg.UpdateFeaturesRequest) Op {
 	return func(m *Machine, _ int64) (Result, error) {
 		resp := req.ResponseKind().(*kmsg.UpdateFeaturesResponse)
-		proposed := map[string]int16{}
-		for name, level := range btree.All(m.next.features) {
-			proposed[name] = level
-		}
+		proposed := maps.Collect(btree.All(m.next.features))
 		var updates []kmsg.UpdateFeaturesRequestFeatureUpdate
 		named := map[string]int{} // index in updates
 		for _, u := range req.FeatureUpdates {

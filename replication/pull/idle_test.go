@@ -5,7 +5,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/protocol/topicpartition"
 	"sluice/replication/partition"
 )
 
@@ -21,7 +20,7 @@ func TestPlan_RoundTouchesOnlyChangedPartitions(t *testing.T) {
 	busy, idle, isrChecks := &epochLog{h: h}, &untouchable{&epochLog{h: h}}, 0
 	plan.Assign(Assignment{Log: busy})
 	for i := range int32(500) {
-		plan.Assign(Assignment{Key: topicpartition.Key{Index: i + 1}, Log: idle, Throttled: true, InSync: func() bool { isrChecks++; return true }})
+		plan.Assign(Assignment{Index: i + 1, Log: idle, Throttled: true, InSync: func() bool { isrChecks++; return true }})
 	}
 	fetched := kmsg.NewFetchResponseTopicPartition()
 	fetched.RecordBatches = []byte{0}

@@ -232,7 +232,7 @@ func (h *harness) run(d *datadriven.TestData) string {
 }
 
 func errorCode(name string) int16 {
-	for code := int16(0); code < 200; code++ {
+	for code := range int16(200) {
 		if e := kerr.TypedErrorForCode(code); e != nil && e.Message == name {
 			return code
 		}

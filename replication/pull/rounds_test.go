@@ -18,7 +18,7 @@ func following(s Settings, logs ...Log) *Plan {
 	s.Limits = func() Limits { return limits }
 	p := New(s)
 	for i, log := range logs {
-		p.Assign(Assignment{Key: topicpartition.Key{Index: int32(i)}, Log: log, Throttled: true, InSync: func() bool { return false }})
+		p.Assign(Assignment{Index: int32(i), Log: log, Throttled: true, InSync: func() bool { return false }})
 	}
 	return p
 }

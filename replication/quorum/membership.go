@@ -3,6 +3,7 @@ package quorum
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"sluice/protocol/record"
 )
@@ -257,12 +258,9 @@ func (c *Core) UpgradeKRaftVersion(version int16, validateOnly bool) error {
 }
 
 func describeEndpoints(endpoints []record.VoterEndpoint) string {
-	s := "Endpoints(endpoints={"
-	for i, e := range endpoints {
-		if i > 0 {
-			s += ", "
-		}
-		s += fmt.Sprintf("ListenerName(%s)=%s/<unresolved>:%d", e.Name, e.Host, e.Port)
+	var each []string
+	for _, e := range endpoints {
+		each = append(each, fmt.Sprintf("ListenerName(%s)=%s/<unresolved>:%d", e.Name, e.Host, e.Port))
 	}
-	return s + "})"
+	return "Endpoints(endpoints={" + strings.Join(each, ", ") + "})"
 }

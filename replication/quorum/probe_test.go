@@ -66,13 +66,11 @@ func atTimeZero(s *setup)   { s.nowMs = 0 }
 
 func newCore(options ...option) (*Core, error) {
 	s := setup{
-		Config: Config{
-			Listener: "CONTROLLER", ElectionTimeoutMs: 1000, FetchTimeoutMs: 2000, BackoffMaxMs: 1000, RequestTimeoutMs: 700, RetryBackoffMs: 20,
-			Random: func(int64) int64 { return 0 },
-		},
-		state: HardState{Epoch: 4, LeaderID: NoNode, Voted: NoReplica},
-		log:   LogState{EndOffset: 10, Epochs: []EpochStart{{Epoch: 1, StartOffset: 0}, {Epoch: 3, StartOffset: 5}}, Versions: []VersionAt{{-1, 1}}},
-		nowMs: 1000,
+		Listener: "CONTROLLER", ElectionTimeoutMs: 1000, FetchTimeoutMs: 2000, BackoffMaxMs: 1000, RequestTimeoutMs: 700, RetryBackoffMs: 20,
+		Random: func(int64) int64 { return 0 },
+		state:  HardState{Epoch: 4, LeaderID: NoNode, Voted: NoReplica},
+		log:    LogState{EndOffset: 10, Epochs: []EpochStart{{Epoch: 1, StartOffset: 0}, {Epoch: 3, StartOffset: 5}}, Versions: []VersionAt{{-1, 1}}},
+		nowMs:  1000,
 	}
 	for _, change := range append([]option{node(1), voters(1, 2, 3)}, options...) {
 		change(&s)

@@ -42,7 +42,7 @@ func TestResponse_EpochAndError(t *testing.T) {
 
 func TestResponse_BacksOffOnlyIfNothingHasChanged(t *testing.T) {
 	p := following(t)
-	expect(t, "a later epoch", p.respond(2, FetchResponse{Known: Known{Epoch: 5, LeaderID: NoNode, Error: FencedLeaderEpoch}}), nil)
+	expect(t, "a later epoch", p.respond(2, FetchResponse{Epoch: 5, LeaderID: NoNode, Error: FencedLeaderEpoch}), nil)
 	expect(t, "the next request", p.wait(0), "Fetch>2")
 
 	p = following(t)
@@ -53,7 +53,7 @@ func TestResponse_BacksOffOnlyIfNothingHasChanged(t *testing.T) {
 
 func TestResponse_ToAnEarlierRequest(t *testing.T) {
 	p := following(t)
-	expect(t, "a response", p.Response(2, 99, FetchResponse{Known: Known{Epoch: 5, LeaderID: 3}}), nil)
+	expect(t, "a response", p.Response(2, 99, FetchResponse{Epoch: 5, LeaderID: 3}), nil)
 	p.Failed(2, 99)
 	expect(t, "the epoch", p.Epoch(), 4)
 	expect(t, "the fetch in flight", p.inFlight(2), true)
@@ -99,7 +99,7 @@ func TestFetchResponse_InvalidBatches(t *testing.T) {
 
 func TestFetchResponse_Diverging(t *testing.T) {
 	// The follower lacks epoch 2, so it drops epoch 3 and asks again.
-	diverging := FetchResponse{Known: Known{Epoch: 4, LeaderID: 2}, Diverging: &EpochEnd{Epoch: 2, EndOffset: 3}}
+	diverging := FetchResponse{Epoch: 4, LeaderID: 2, Diverging: &EpochEnd{Epoch: 2, EndOffset: 3}}
 	p := following(t, committed(3))
 	expect(t, "above the committed records", p.respond(2, diverging), nil)
 	expect(t, "the truncation", p.Ready().TruncateTo, 5)

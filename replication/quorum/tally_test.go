@@ -35,7 +35,7 @@ func TestElection_SuccessorOnAnotherDisk(t *testing.T) {
 		for r := c.Ready(); !r.Empty(); r = c.Ready() {
 			for _, e := range r.Messages {
 				if m, vote := e.Message.(VoteRequest); vote && slices.Contains(granting, e.To) {
-					if err := c.Response(e.To, e.ID, VoteResponse{Known: Known{Epoch: m.Epoch, LeaderID: NoNode}, Granted: true}); err != nil {
+					if err := c.Response(e.To, e.ID, VoteResponse{Epoch: m.Epoch, LeaderID: NoNode, Granted: true}); err != nil {
 						t.Fatal(err)
 					}
 				}

@@ -114,7 +114,7 @@ func TestTally_IgnoresOthers(t *testing.T) {
 func TestVote_VoterWithoutPreVotes(t *testing.T) {
 	p := started(t)
 	p.becomeProspective()
-	unsupported := VoteResponse{Known: Known{Epoch: -1, Error: UnsupportedVersion}}
+	unsupported := VoteResponse{Epoch: -1, Error: UnsupportedVersion}
 	expect(t, "for a pre-vote", p.outcome(p.respond(2, unsupported)), "ok")
 	expect(t, "for a vote", p.outcome(p.respond(2, unsupported)), "error")
 	expect(t, "after both", p.leadership(), Leadership{Candidate, 5, NoNode})
@@ -124,7 +124,7 @@ func TestVote_VoterWithoutPreVotes(t *testing.T) {
 func TestVote_ResponseThatNamesTheAsker(t *testing.T) {
 	p := started(t)
 	p.becomeProspective()
-	expect(t, "the response", p.respond(2, VoteResponse{Known: Known{Epoch: 4, LeaderID: 1}, Granted: true}), nil)
+	expect(t, "the response", p.respond(2, VoteResponse{Epoch: 4, LeaderID: 1, Granted: true}), nil)
 	expect(t, "role", p.Role(), Candidate)
 }
 
@@ -154,6 +154,6 @@ func TestBeginAndEnd(t *testing.T) {
 func TestVote_ResponseThatNamesALeader(t *testing.T) {
 	p := started(t)
 	p.becomeProspective()
-	expect(t, "the response", p.respond(2, VoteResponse{Known: Known{Epoch: 4, LeaderID: 3}, Granted: true}), nil)
+	expect(t, "the response", p.respond(2, VoteResponse{Epoch: 4, LeaderID: 3, Granted: true}), nil)
 	expect(t, "leadership", p.leadership(), Leadership{Follower, 4, 3})
 }

@@ -12,7 +12,6 @@ import (
 
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"
-	"sluice/protocol/topicpartition"
 	"sluice/replication/partition"
 	"sluice/replication/pull"
 	"sluice/storage/vfs"
@@ -39,7 +38,7 @@ func TestCost(t *testing.T) {
 	records := slices.Repeat([]byte(one), batches)
 	response := &kmsg.FetchResponse{Version: 17, SessionID: 1, Topics: []kmsg.FetchResponseTopic{{TopicID: topicID(1)}}}
 	for i := range int32(partitions) {
-		plan.Assign(pull.Assignment{Key: topicpartition.Key{TopicID: topicID(1), Index: i}, Topic: "t", Log: w.get("t", i), InSync: func() bool { return true }})
+		plan.Assign(pull.Assignment{TopicID: topicID(1), Index: i, Topic: "t", Log: w.get("t", i), InSync: func() bool { return true }})
 		p := kmsg.NewFetchResponseTopicPartition()
 		p.Partition, p.RecordBatches = i, records
 		response.Topics[0].Partitions = append(response.Topics[0].Partitions, p)

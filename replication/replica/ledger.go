@@ -129,7 +129,7 @@ func parseLedger(name string, content []byte) ledger {
 	var l ledger
 	err := json.Unmarshal(content, &l)
 	if err != nil || !l.valid() {
-		return ledger{loss: loss{Doubt: withhold.Damaged, Reason: name + " is corrupt"}}
+		return ledger{Doubt: withhold.Damaged, Reason: name + " is corrupt"}
 	}
 	return l
 }

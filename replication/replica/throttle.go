@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -39,10 +40,5 @@ func (t Throttled) Has(partition, broker int32) bool {
 	if t.all {
 		return true
 	}
-	for _, b := range t.brokers[partition] {
-		if b == broker {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(t.brokers[partition], broker)
 }

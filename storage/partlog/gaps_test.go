@@ -98,7 +98,7 @@ func TestBeingDeleted(t *testing.T) {
 		".log.deleted .index.deleted": true, ".log.1.deleted": true, ".log.1.deleted .index.1.deleted": false, ".log.swap": false, ".snapshot.deleted": false,
 	} {
 		r := newRig(t)
-		for _, suffix := range strings.Fields(files) {
+		for suffix := range strings.FieldsSeq(files) {
 			writeFile(t, r.mem, segmentPath(2, suffix), nil)
 		}
 		names, err := r.mem.ReadDir("/t-0")
@@ -119,19 +119,19 @@ func TestNoteShort_NeedsTwoSigns(t *testing.T) {
 		{shrunk: true, incomplete: true, unread: 1, want: true},
 		{incomplete: true, unread: 1},
 		{shrunk: true},
-		{shrunk: true, indexed: indexed{Offset: 2}, want: true},
-		{shrunk: true, indexed: indexed{Offset: 5}},
-		{shrunk: true, indexed: indexed{Offset: 2, TimestampMs: -1}},
-		{shrunk: true, indexed: indexed{Offset: 2}, unread: 1},
-		{indexed: indexed{Offset: 2}},
-		{indexed: indexed{Offset: 2, TimestampMs: 1}, want: true},
+		{shrunk: true, Offset: 2, want: true},
+		{shrunk: true, Offset: 5},
+		{shrunk: true, Offset: 2, TimestampMs: -1},
+		{shrunk: true, Offset: 2, unread: 1},
+		{Offset: 2},
+		{Offset: 2, TimestampMs: 1, want: true},
 	} {
 		r := newRig(t, 2)
 		entry := manifestEntry{logBytes: r.SizeBytes()}
 		if test.shrunk {
 			entry.logBytes++
 		}
-		a := audit{Audit: segment.Audit{NextOffset: 2, Incomplete: test.incomplete, UnreadBytes: test.unread}, indexedLargest: test.indexed}
+		a := audit{NextOffset: 2, Incomplete: test.incomplete, UnreadBytes: test.unread, indexedLargest: test.indexed}
 		r.noteShort(r.last(), a, manifest{segments: map[int64]manifestEntry{0: entry}}, 5)
 		r.noteLoss(0, 3, 3)
 		expect(t, test, len(r.Losses()) > 0, test.want)

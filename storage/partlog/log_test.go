@@ -467,8 +467,7 @@ func TestLog_ConcurrentReaders(t *testing.T) {
 			for offset < batches {
 				upTo := l.LogEndOffset()
 				s, err := l.Read(offset, 700*(1+reader), wholeFirstBatch, upTo)
-				var outOfRange *OffsetOutOfRange
-				if errors.As(err, &outOfRange) {
+				if _, ok := errors.AsType[*OffsetOutOfRange](err); ok {
 					offset = l.LogStartOffset()
 					continue
 				}

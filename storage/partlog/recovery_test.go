@@ -138,7 +138,7 @@ func TestOpen_UnreadableSegmentsStayUnverified(t *testing.T) {
 	clear(r.unverified)
 	r.must(r.replaceRebuiltLocked(r.list()[0]))
 	expect(t, "after a rebuild", len(r.unverified), 1)
-	expect(t, "a time index beside unread bytes", audit{Audit: segment.Audit{UnreadBytes: 1}, indexedLargest: segment.TimestampOffset{Offset: 1}}.mismatch(), "")
+	expect(t, "a time index beside unread bytes", audit{UnreadBytes: 1, indexedLargest: segment.TimestampOffset{Offset: 1}}.mismatch(), "")
 
 	r = newRig(t, 3)
 	r.markUnverifiedLocked(r.last(), 1)

@@ -211,8 +211,7 @@ func (s *Snapshots) Sync(offsets []int64) error {
 // LoadLatest loads the newest snapshot in (0, offset] into the table, and removes damaged ones. If
 // there is none, ok is false and the table is empty at offset 0.
 func (s *Snapshots) LoadLatest(t *Table, offset, nowMs, expirationMs int64) (ok bool, err error) {
-	for i := len(s.offsets) - 1; i >= 0; i-- {
-		at := s.offsets[i]
+	for _, at := range slices.Backward(s.offsets) {
 		if at > offset {
 			continue
 		}

@@ -88,7 +88,7 @@ func TestIndex_Lookup(t *testing.T) {
 			}
 			step := 1 + count/40
 			for i := -1; i <= count; i += step {
-				for d := int64(0); d < 3; d++ {
+				for d := range int64(3) {
 					relative := int64(3*i) + 1 + d
 					want := min(i, count-1)
 					e, found, err := s.offsets.lookup(relative)
@@ -96,7 +96,7 @@ func TestIndex_Lookup(t *testing.T) {
 						t.Fatalf("%d entries, %s: offset %d gives %+v %v %v", count, when, relative, e, found, err)
 					}
 				}
-				for d := int64(0); d < 5; d++ {
+				for d := range int64(5) {
 					want := min(i, count-1)
 					e, found, err := s.times.lookup(int64(5*i) + 2 + d)
 					if err != nil || found != (want >= 0) || found && e != (timeEntry{int64(5*want + 2), int64(3*want + 1)}) {

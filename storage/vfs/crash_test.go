@@ -187,7 +187,7 @@ func TestCrashClone_SeedDecides(t *testing.T) {
 	show := func(seed uint64) string {
 		clone := m.CrashClone(vfs.CrashConfig{Rand: rand.New(rand.NewPCG(seed, 3))})
 		names := list(t, clone, "/")
-		for _, n := range strings.Fields(names) {
+		for n := range strings.FieldsSeq(names) {
 			names += readFile(t, clone, n)
 		}
 		return names

@@ -11,7 +11,7 @@ import (
 func TestRound_ListFitsAConfig(t *testing.T) {
 	var moves []balance.Move
 	for i := range int32(balance.MaxSteps) {
-		moves = append(moves, balance.Move{Placement: balance.Placement{Topic: strings.Repeat("t", 249), Partition: i, Before: []int32{1, 2}, Replicas: []int32{3, 4}}})
+		moves = append(moves, balance.Move{Topic: strings.Repeat("t", 249), Partition: i, Before: []int32{1, 2}, Replicas: []int32{3, 4}})
 	}
 	var r Round
 	r.add(moves)

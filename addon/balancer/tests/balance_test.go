@@ -141,7 +141,7 @@ func TestBalancer_GivesWayToAnOperator(t *testing.T) {
 		for range 30 {
 			c.Must(c.Kafka.ProduceSync(c.Context(), &kgo.Record{Topic: "t", Value: make([]byte, 10_000)}).First())
 		}
-		own := balance.Move{Placement: balance.Placement{Topic: "t", Before: []int32{1}, Replicas: []int32{2}}}
+		own := balance.Move{Topic: "t", Before: []int32{1}, Replicas: []int32{2}}
 		c.Must(reassign.Throttle(c.Context(), c.Kafka, []balance.Placement{own.Placement}, 1))
 		c.Must(reassign.Start(c.Context(), c.Kafka, []balance.Move{own}))
 		l.set("enable=true")

@@ -15,7 +15,6 @@ import (
 	"sluice/addon/bucket/objstore"
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
-	"sluice/storage/partlog"
 )
 
 func (s *Survey) findHeads(ctx context.Context, store objstore.Store, segments map[uuid.UUID][]*catalog.Segment) error {
@@ -137,7 +136,7 @@ func (h *Head) purged() bool {
 }
 
 func (t *Recoverable) emptyHead(index int32, start int64) *Head {
-	empty := &Head{Topic: t, Index: index, Head: partlog.Head{StartOffset: start, EndOffset: start}, OldestMs: math.MaxInt64}
+	empty := &Head{Topic: t, Index: index, StartOffset: start, EndOffset: start, OldestMs: math.MaxInt64}
 	if h := t.Heads[index]; h != nil {
 		empty.retired = h.AllSegments()
 		empty.grace = h.grace

@@ -142,7 +142,7 @@ func (r *replayer) apply(t *testing.T, offset int, record logrecord.RemoteRecord
 func randomRecord(random *rand.Rand, segments *[]Segment, nowMs int64) logrecord.RemoteRecord {
 	if len(*segments) == 0 || random.IntN(12) == 0 {
 		n := len(*segments)
-		s := Segment{Key: topicpartition.Key{Index: random.Int32N(3)}, ID: uuid.UUID{byte(n)}, StartOffset: int64(n), EndOffset: int64(n + 1 + random.IntN(3))}
+		s := Segment{Index: random.Int32N(3), ID: uuid.UUID{byte(n)}, StartOffset: int64(n), EndOffset: int64(n + 1 + random.IntN(3))}
 		*segments = append(*segments, s)
 		return s.Announcement()
 	}

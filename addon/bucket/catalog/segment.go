@@ -98,7 +98,7 @@ func (s *Segment) Valid() bool {
 }
 
 func (s *Segment) recordID() logrecord.RemoteSegmentID {
-	return logrecord.RemoteSegmentID{RemotePartition: logrecord.RemotePartition{Topic: s.Topic, TopicID: s.TopicID, Partition: s.Index}, ID: s.ID}
+	return logrecord.RemoteSegmentID{Topic: s.Topic, TopicID: s.TopicID, Partition: s.Index, ID: s.ID}
 }
 
 // Announcement returns the record that adds the segment as Copying.

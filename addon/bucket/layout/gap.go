@@ -19,7 +19,7 @@ func GapSource(from, to int64, before State, timestampMs int64) (Source, error) 
 	if err := producers.Load(before.Producers, from, 0, math.MaxInt64); err != nil || len(catalog.EpochsBetween(before.History, from, from+1)) == 0 {
 		return Source{}, damagedf("the segment before offset %d has no valid producers or leader epochs", from)
 	}
-	source := Source{StartOffset: from, EndOffset: to, State: State{History: before.History, Producers: new(producer.Table).Append(nil)}}
+	source := Source{StartOffset: from, EndOffset: to, History: before.History, Producers: new(producer.Table).Append(nil)}
 	var batches []byte
 	next := from
 	for _, p := range producers.Active() {

@@ -56,7 +56,7 @@ func newSample(t testing.TB, count, valueBytes int) *sample {
 	s.Upload, err = Prepare(t.Context(), Source{
 		Batches: bytes.NewReader(content), Bytes: int64(len(content)), StartOffset: 100, EndOffset: o.BaseOffset,
 		Aborted: []segment.AbortedTxn{{ProducerID: 7, FirstOffset: 90, LastOffset: 101, LastStableOffset: 102}},
-		State:   State{History: []catalog.Epoch{{}, {Epoch: 2, StartOffset: 50}, {Epoch: 3, StartOffset: 102}}, Producers: new(producer.Table).Append(nil)},
+		History: []catalog.Epoch{{}, {Epoch: 2, StartOffset: 50}, {Epoch: 3, StartOffset: 102}}, Producers: new(producer.Table).Append(nil),
 	})
 	check(t, err)
 	s.Segment.Topic, s.Segment.TopicID, s.Segment.ID, s.Segment.State = "orders", uuid.UUID{1}, uuid.UUID{2}, catalog.Copied

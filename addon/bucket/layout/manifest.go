@@ -10,7 +10,6 @@ import (
 	"sluice/addon/bucket/catalog"
 	"sluice/addon/bucket/objstore"
 	"sluice/protocol/record"
-	"sluice/protocol/topicpartition"
 	"sluice/protocol/uuid"
 )
 
@@ -86,7 +85,7 @@ func (m *manifest) segment() *catalog.Segment {
 	}
 	p := d.SegmentID.TopicIDPartition
 	s := &catalog.Segment{
-		Key: topicpartition.Key{TopicID: p.TopicID, Index: p.TopicPartition.Partition}, Topic: p.TopicPartition.Topic, ID: d.SegmentID.ID,
+		TopicID: p.TopicID, Index: p.TopicPartition.Partition, Topic: p.TopicPartition.Topic, ID: d.SegmentID.ID,
 		StartOffset: d.StartOffset, EndOffset: min(d.LastOffset, math.MaxInt64-1) + 1, MaxTimestampMs: d.MaxTimestampMs,
 		StartedMs: d.EventTimestampMs, BrokerID: d.BrokerID, Bytes: m.Chunks.FileBytes,
 		HasAborted: m.Indexes.Transaction != nil, State: catalog.Copied,

@@ -193,7 +193,7 @@ func (s *Service) sources(ctx context.Context, admin *kadm.Client, image *metada
 	for _, t := range topics {
 		registered, _ := image.TopicByID(t.ID)
 		for index, p := range registered.Partitions {
-			source := logcopy.Source{Key: topicpartition.Key{TopicID: t.ID, Index: int32(index)}, Name: t.Name, LeaderEpoch: p.LeaderEpoch, LogBytes: -1}
+			source := logcopy.Source{TopicID: t.ID, Index: int32(index), Name: t.Name, LeaderEpoch: p.LeaderEpoch, LogBytes: -1}
 			if log, described := dirs[int32(p.Leader)].LookupPartition(t.Name, int32(index)); described {
 				source.LogBytes = log.Size
 			}

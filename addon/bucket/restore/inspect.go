@@ -76,11 +76,11 @@ func serveInspect(replicas *replica.Set, request inspectRequest, nowMs int64) (i
 func describeLog(r *replica.Replica, sample *int64) *inspectedLog {
 	_, leaderEpoch := r.Leader()
 	t, at := r.Tiered(), r.WholePosition()
-	l := &inspectedLog{Log: logplan.Log{
+	l := &inspectedLog{
 		LeaderEpoch: leaderEpoch, Leads: t.Leads(), Incomplete: r.Incomplete() != nil,
 		StartOffset: at.LogStartOffset, LocalStartOffset: min(t.Log.LocalLogStartOffset(), at.LogEndOffset), EndOffset: at.LogEndOffset,
 		HighWatermark: at.HighWatermark, Epochs: t.Log.Epochs(), History: t.Log.EpochHistory(),
-	}}
+	}
 	if sample != nil {
 		l.Sample = backup.FingerprintOf(r.BatchAt(*sample))
 	}
@@ -138,7 +138,7 @@ func (r *run) look(ctx context.Context, heads ...*backup.Head) (views []*view) {
 			continue
 		}
 		p := &t.Partitions[h.Index]
-		v := &view{head: h, Partition: logplan.Partition{Stored: storedLog(h), Leader: p.Leader, LeaderEpoch: p.LeaderEpoch, AcceptLoss: r.Request.AcceptLoss}}
+		v := &view{head: h, Stored: storedLog(h), Leader: p.Leader, LeaderEpoch: p.LeaderEpoch, AcceptLoss: r.Request.AcceptLoss}
 		v.Mirrored = markOf(image, t.Name).Mirror != ""
 		for i, id := range p.Replicas {
 			broker, registered := image.Broker(id)

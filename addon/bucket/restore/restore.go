@@ -129,7 +129,7 @@ func (s *Service) restore(ctx context.Context, request backup.Request, progress 
 	if err := s.recordDeletions(ctx, request); err != nil {
 		return nil, err
 	}
-	r := &run{Service: s, Plan: &plan.Plan{View: plan.View{Request: request}, Report: backup.NewReport()}, progress: progress}
+	r := &run{Service: s, Plan: &plan.Plan{Request: request, Report: backup.NewReport()}, progress: progress}
 	if request.Repair {
 		r.fence, err = s.inspectOwnership(ctx, request, r.Report)
 	}

@@ -195,7 +195,7 @@ func (r *run) headsOfCluster() (heads []*backup.Head) {
 		if stored[live.ID] == nil && (!r.Request.Repair || owntopic.Is(live.Name)) {
 			continue
 		}
-		t := cmp.Or(stored[live.ID], &backup.Recoverable{Topic: backup.Topic{Name: live.Name, ID: live.ID}})
+		t := cmp.Or(stored[live.ID], &backup.Recoverable{Name: live.Name, ID: live.ID})
 		for index := range int32(len(live.Partitions)) {
 			heads = append(heads, cmp.Or(t.Heads[index], &backup.Head{Topic: t, Index: index}))
 		}

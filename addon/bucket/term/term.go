@@ -116,7 +116,7 @@ func Newest(ctx context.Context, store objstore.Store) (Term, error) {
 	}
 	var t Term
 	if json.Unmarshal(content, &t) != nil || t.Number != number {
-		t = Term{ID: ID{Number: number}}
+		t = Term{Number: number}
 	}
 	return t, nil
 }

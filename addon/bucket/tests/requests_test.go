@@ -213,7 +213,7 @@ func TestReadingRequests_DoNotWaitForAnUpload(t *testing.T) {
 		w.fill("t", "b")
 		ctx, cancel := context.WithTimeout(w.Context(), 10*time.Second)
 		defer cancel()
-		for _, request := range []backup.Request{{Verify: true}, {DryRun: true, Selection: backup.Selection{Topics: []string{"t"}}}} {
+		for _, request := range []backup.Request{{Verify: true}, {DryRun: true, Topics: []string{"t"}}} {
 			if report, last := w.ask(ctx, "admin", request, ""); report == nil {
 				w.Fatalf("%+v has ended with %q", request, last)
 			}

@@ -28,7 +28,7 @@ func (w *restoreWorld) restoreBesideMembers(topic string) *backup.Report {
 	for _, t := range listed.Topics {
 		w.Equal(*t.Topic == topic, "false")
 	}
-	return w.command(backup.Request{Selection: backup.Selection{Topics: []string{topic}}, AcceptLoss: true})
+	return w.command(backup.Request{Topics: []string{topic}, AcceptLoss: true})
 }
 
 func (w *restoreWorld) deletesOnAck(topic string) bool {
@@ -103,7 +103,7 @@ func TestUndelete_ReportsItsWaitForAnUpload(t *testing.T) {
 		defer stalled.Store(false)
 		w.deleteTopic("t")
 		w.Pass(5 * time.Second)
-		_, first := w.ask(w.Context(), "admin", backup.Request{Selection: backup.Selection{Topics: []string{"t"}}}, "progress")
+		_, first := w.ask(w.Context(), "admin", backup.Request{Topics: []string{"t"}}, "progress")
 		w.Contains(first, "waiting for a running backup")
 	})
 }

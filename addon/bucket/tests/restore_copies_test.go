@@ -254,7 +254,7 @@ func TestCopies_DamageIsReportedAndRepaired(t *testing.T) {
 		w.Contains(problems, "t-0: offsets 0 to 0 are left empty")
 		w.Contains(problems, "t-0: offsets 1 to 1 are left empty")
 		w.Equal(w.restore("t").Refused, "true")
-		accept := backup.Request{Selection: backup.Selection{Topics: []string{"t"}}, AcceptLoss: true}
+		accept := backup.Request{Topics: []string{"t"}, AcceptLoss: true}
 		report := w.command(accept)
 		w.Equal(fmt.Sprint(report.Failures, report.Losses), fmt.Sprint([]string{}, problems))
 		w.Equal(w.command(accept).Losses, fmt.Sprint(problems))
@@ -274,7 +274,7 @@ func TestCompactedTopic_ThatWasWrittenToIsLeftAlone(t *testing.T) {
 		for _, written := range []bool{false, true} {
 			w.loseDisks(1)
 			from := func(s *backup.Survey) []string {
-				report, _ := w.ask(w.Context(), "admin", backup.Request{Selection: backup.Selection{Topics: []string{"t"}, State: s.Source.Key}}, "")
+				report, _ := w.ask(w.Context(), "admin", backup.Request{Topics: []string{"t"}, State: s.Source.Key}, "")
 				return report.Failures
 			}
 			w.Equal(from(early), "[]")
@@ -385,7 +385,7 @@ func TestCopies_OfADeletedTopicOutliveThePruning(t *testing.T) {
 		}
 		for _, path := range w.objects("sluice-state/*/*.state.json.gz") {
 			key := filepath.ToSlash(path[len(w.bucket.Dir)+1:])
-			w.Equal(w.command(backup.Request{Selection: backup.Selection{Topics: []string{"busy"}, State: key}, DryRun: true}).Losses, "[]")
+			w.Equal(w.command(backup.Request{Topics: []string{"busy"}, State: key, DryRun: true}).Losses, "[]")
 		}
 		w.Equal(w.restore("deleted").Failures, "[]")
 		w.Equal(w.pairs("deleted", 0), "[0:a=1 1]")

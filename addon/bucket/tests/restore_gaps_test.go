@@ -33,7 +33,7 @@ func TestPurgedRecords_AreNotReportedAsRestored(t *testing.T) {
 		w.Must(w.Admin.DeleteRecords(w.Context(), starts))
 		w.settle()
 
-		request := backup.Request{Selection: backup.Selection{Topics: []string{"t"}, State: before.State.Key}}
+		request := backup.Request{Topics: []string{"t"}, State: before.State.Key}
 		report, _ := w.ask(w.Context(), "admin", request, "")
 		w.Equal(report.Topics[0].Offsets, "1")
 		w.Contains(report.Failures, "2 offsets of topic t")

@@ -187,7 +187,7 @@ func TestRestoreToATime(t *testing.T) {
 		old.fill("t", "bad")
 		states := old.command(backup.Request{List: true}).States
 		old.Equal(fmt.Sprint(states[0].Topics, states[0].Offsets, states[0].Taken.After(then.At)), "3 6 true")
-		old.Contains(old.refusal(backup.Request{Selection: backup.Selection{At: then.At.Add(-time.Hour)}}), "its oldest is of")
+		old.Contains(old.refusal(backup.Request{At: then.At.Add(-time.Hour)}), "its oldest is of")
 		old.Contains(old.command(backup.Request{Selection: then, DryRun: true}).Failures, "topic t has later records")
 
 		check := func(w *restoreWorld) {
@@ -213,7 +213,7 @@ func TestRestoreToATime(t *testing.T) {
 		check(again)
 		again.halt()
 		undo := s.start(successorOf(next.Nodes[0].ClusterID()))
-		undo.command(backup.Request{Selection: backup.Selection{State: states[0].Key}, AcceptLoss: true})
+		undo.command(backup.Request{State: states[0].Key, AcceptLoss: true})
 		undo.Equal(fmt.Sprint(undo.committed("t", 0), undo.committed("later", 0)), "[0=a 1=b 2=bad] [0=v]")
 	})
 }

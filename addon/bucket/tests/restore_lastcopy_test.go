@@ -248,7 +248,7 @@ func TestDeletedTopic_CanBeRestoredForTheGracePeriod(t *testing.T) {
 			w.sleep(3 * time.Second)
 		}
 		w.Equal(len(w.command(backup.Request{DryRun: true}).Deleted), "2")
-		w.Contains(w.refusal(backup.Request{Selection: backup.Selection{Topics: []string{"t", "keys"}}}), "restore each with its own command")
+		w.Contains(w.refusal(backup.Request{Topics: []string{"t", "keys"}}), "restore each with its own command")
 		for _, topic := range []string{"t", "keys"} {
 			report := w.restore(topic)
 			w.Equal(fmt.Sprint(report.Failures, report.Unconfirmed), "[] false")
@@ -271,7 +271,7 @@ func TestDeletedTopic_CanBeRestoredForTheGracePeriod(t *testing.T) {
 		w.Equal(len(w.objects("t-*/0/*.log")), "2")
 		w.sleep(grace/2 + time.Minute) // and a review on either side of the restart
 		w.Equal(w.objects("t-*"), "[]")
-		w.Equal(strings.Contains(w.refusal(backup.Request{Selection: backup.Selection{Topics: []string{"t"}}}), "has nothing of topic t"), "true")
+		w.Equal(strings.Contains(w.refusal(backup.Request{Topics: []string{"t"}}), "has nothing of topic t"), "true")
 	})
 }
 
@@ -291,7 +291,7 @@ func TestDeletedTopics_WithOneNameNeedAChoice(t *testing.T) {
 			_, earlier, _ = strings.Cut(report.Damage[0], "--state ")
 			w.settle()
 		}
-		w.Equal(w.command(backup.Request{Selection: backup.Selection{Topics: []string{"t"}, State: strings.Fields(earlier)[0]}}).Failures, "[]")
+		w.Equal(w.command(backup.Request{Topics: []string{"t"}, State: strings.Fields(earlier)[0]}).Failures, "[]")
 		w.Equal(w.committed("t", 0), "[0=a 1=b]")
 	})
 }

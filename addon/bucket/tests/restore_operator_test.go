@@ -352,7 +352,7 @@ func (o *operator) deleteTopic(c *copyOfCluster) {
 	case o.writes(c):
 		c.restoreWorld.deleteTopic("t")
 		c.sleep(time.Duration(o.random.IntN(6)) * time.Second)
-		o.adopt(c, c.command(backup.Request{Selection: backup.Selection{Topics: []string{"t"}}, AcceptLoss: true}))
+		o.adopt(c, c.command(backup.Request{Topics: []string{"t"}, AcceptLoss: true}))
 	case len(o.running) > 1:
 		c.Must(c.Admin.AlterBrokerConfigs(o.Context(), []kadm.AlterConfig{{Name: "sluice.tiered.delete.grace.ms", Value: new("0")}}))
 		c.restoreWorld.deleteTopic("t")

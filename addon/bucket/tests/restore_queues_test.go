@@ -24,7 +24,7 @@ func TestRestoredQueue_GetsItsOffsetsFromARepeatedRestore(t *testing.T) {
 	restoreBesidePoller(t, func(w *restoreWorld) {
 		ctx, interrupt := context.WithTimeout(w.Context(), time.Millisecond) // the restore pauses once it has created the topic
 		defer interrupt()
-		w.ask(ctx, "admin", backup.Request{Selection: backup.Selection{Topics: []string{"jobs"}}}, "")
+		w.ask(ctx, "admin", backup.Request{Topics: []string{"jobs"}}, "")
 		w.sleep(time.Minute)
 		w.Must(w.Queues.DeleteProgress(w.Context(), "jobs"))
 		topics, err := w.Admin.ListTopics(w.Context(), "jobs")
@@ -153,7 +153,7 @@ func TestRecreatedQueue_IsNamedBeforeTheFirstStep(t *testing.T) {
 		w.apply("queues: [{name: jobs, topic-configs: {" + tiered + "}, values: [a]}]")
 		w.settle()
 		queues := queue.NewClient(w.Kafka)
-		dryRun := backup.Request{Selection: backup.Selection{Topics: []string{"jobs"}}, DryRun: true}
+		dryRun := backup.Request{Topics: []string{"jobs"}, DryRun: true}
 		deleteTopic := func() {
 			w.Must(w.Admin.DeleteTopic(w.Context(), "jobs"))
 			w.settle()
@@ -177,7 +177,7 @@ func TestRecreatedQueue_IsNamedBeforeTheFirstStep(t *testing.T) {
 
 		w.Must(queues.Delete(w.Context(), "jobs"))
 		w.settle()
-		report := w.command(backup.Request{Selection: backup.Selection{Topics: []string{"jobs"}, State: refused.State.Key}})
+		report := w.command(backup.Request{Topics: []string{"jobs"}, State: refused.State.Key})
 		w.Equal(append(report.Notes, report.Failures...), "[]")
 		w.Equal(w.committed("jobs", 0), "[0=a]")
 	})

@@ -67,7 +67,7 @@ func TestRound_ReportsAnInterruptedRestore(t *testing.T) {
 		w.Must(w.Controls.AddFault(broker.Fault{ClientID: "broker-3-restore", DelayMs: 10_000}))
 		ctx, cancel := context.WithTimeout(w.Context(), time.Second)
 		defer cancel()
-		w.ask(ctx, "admin", backup.Request{Selection: backup.Selection{Topics: []string{"t"}}}, "")
+		w.ask(ctx, "admin", backup.Request{Topics: []string{"t"}}, "")
 		w.Controls.ClearFaults()
 		w.settle()
 		w.Contains(w.findings(), "backup-failing")

@@ -49,7 +49,7 @@ func TestSurvivor_GetsTheBucketsRecords(t *testing.T) {
 						w.Must(w.Admin.ElectLeaders(w.Context(), kadm.ElectLiveReplica, kadm.TopicsSet{"t": {0: {}}}))
 						w.settle()
 					}
-					request := backup.Request{Selection: backup.Selection{Topics: []string{"t"}}}
+					request := backup.Request{Topics: []string{"t"}}
 					switch order {
 					case "election first":
 						elect()
@@ -97,7 +97,7 @@ func TestSurvivor_PassesTheEndOfItsBackupOn(t *testing.T) {
 		disks := machine{dir: s.TempDir()}
 		w := s.start(disks)
 		w.leaveSurvivor(compacted)
-		w.Equal(w.command(backup.Request{Selection: backup.Selection{Topics: []string{"t"}}, AcceptLoss: true}).Failures, "[]")
+		w.Equal(w.command(backup.Request{Topics: []string{"t"}, AcceptLoss: true}).Failures, "[]")
 		w.Must(w.Admin.AlterPartitionAssignments(w.Context(), kadm.AlterPartitionAssignmentsReq{"t": {0: {1, 2, 3}}}))
 		w.sleep(10 * time.Second)
 		files, err := filepath.Glob(filepath.Join(disks.dir, "*", "t-0", "sluice-*"))

@@ -178,7 +178,7 @@ func (w *restoreWorld) ask(ctx context.Context, user string, request backup.Requ
 
 func (w *restoreWorld) restore(topics ...string) *backup.Report {
 	w.Helper()
-	return w.command(backup.Request{Selection: backup.Selection{Topics: topics}})
+	return w.command(backup.Request{Topics: topics})
 }
 
 // restoreDamaged expects a refusal, and then accepts the loss.
@@ -300,7 +300,7 @@ func TestOneTopic_BesideOtherProducers(t *testing.T) {
 			t.Error("a topic's restore has brought back a user")
 		}
 		w.Contains(w.restore("a-b").Failures, "topic a-b exists with another ID")
-		_, refusal := w.ask(w.Context(), "admin", backup.Request{Selection: backup.Selection{Topics: []string{"none"}}}, "")
+		_, refusal := w.ask(w.Context(), "admin", backup.Request{Topics: []string{"none"}}, "")
 		w.Contains(refusal, "has nothing of topic none")
 	})
 }

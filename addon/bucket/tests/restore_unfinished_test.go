@@ -138,7 +138,7 @@ func (s *site) withBehindReplica() *restoreWorld {
 	return w
 }
 
-var restoreOfT = backup.Request{Selection: backup.Selection{Topics: []string{"t"}}, AcceptLoss: true}
+var restoreOfT = backup.Request{Topics: []string{"t"}, AcceptLoss: true}
 
 func TestUnfinished_ALeaderThatIsBehindKeepsIt(t *testing.T) {
 	atSite(t, 3, func(s *site) {

@@ -86,7 +86,7 @@ func TestColdBackup_WritesOnlyAfterATakeOver(t *testing.T) {
 		}
 		w.settle()
 		w.Equal(w.findings(), "restore-unconfirmed")
-		w.Contains(w.command(backup.Request{Selection: backup.Selection{State: abandoned}, AcceptLoss: true}).Failures, "topic t has continued with other records")
+		w.Contains(w.command(backup.Request{State: abandoned, AcceptLoss: true}).Failures, "topic t has continued with other records")
 		for i := range backup.Kept + 1 { // the abandoned history's state outlasts the pruning
 			w.commit("g", "t", int64(i))
 			w.sleep(3 * time.Second)
@@ -100,7 +100,7 @@ func TestColdBackup_WritesOnlyAfterATakeOver(t *testing.T) {
 		next.halt()
 
 		// The operator wants the abandoned history after all, and it survives another disaster.
-		for _, request := range []backup.Request{{Selection: backup.Selection{State: abandoned}, AcceptLoss: true}, {}} {
+		for _, request := range []backup.Request{{State: abandoned, AcceptLoss: true}, {}} {
 			next = s.start(successorOf(next.Nodes[0].ClusterID()))
 			next.Equal(next.command(request).Failures, "[]")
 			next.Equal(next.committed("t", 0), "[0=base 1=abandoned 2=abandoned 3=abandoned]")

@@ -133,7 +133,7 @@ func TestTiered_NodesNeedOnlyClusterAction(t *testing.T) {
 		c.Must(c.Kafka.ProduceSync(c.Context(), &kgo.Record{Topic: "t"}).FirstErr())
 		ctx, cancel := context.WithTimeout(c.Context(), time.Minute)
 		defer cancel()
-		l := &tierLab{Lab: brokertest.Lab{Cluster: c.Cluster, Ctx: ctx}, cl: c.Kafka}
+		l := &tierLab{Cluster: c.Cluster, Ctx: ctx, cl: c.Kafka}
 		l.awaitOffloaded()
 	})
 }

@@ -81,13 +81,12 @@ func TestReview_VisitsFewCopiesOfALongPartition(t *testing.T) {
 		}
 		review := func() (panicked bool) {
 			defer func() { panicked = recover() != nil }()
-			v := situation{leads: true, loaded: true, View: policy.View{
-				Moment:         policy.Moment{MetadataOffset: 1, GraceMs: 1},
-				Log:            partlog.Config{Tiered: true, Delete: true, RetentionMs: 1, RetentionBytes: int64(segments - 3)},
-				Lineage:        catalog.Lineage{Remote: l.remote, History: []catalog.Epoch{{}}, LogEndOffset: l.end + 1},
+			v := situation{leads: true, loaded: true,
+				MetadataOffset: 1, GraceMs: 1,
+				Log:    partlog.Config{Tiered: true, Delete: true, RetentionMs: 1, RetentionBytes: int64(segments - 3)},
+				Remote: l.remote, History: []catalog.Epoch{{}}, LogEndOffset: l.end + 1,
 				LogStartOffset: backfilled, LocalLogStartOffset: backfilled, CopiedEnd: l.end, HighWatermark: l.end + 1,
-				Parts: []partlog.Part{{StartOffset: l.end, EndOffset: l.end + 1, Active: true}}, AgedMs: func(int64) int64 { return 0 },
-			}}
+				Parts: []partlog.Part{{StartOffset: l.end, EndOffset: l.end + 1, Active: true}}, AgedMs: func(int64) int64 { return 0 }}
 			p.grace = &graceCount{loaded: true}
 			v.copies = p.copiesLocked(v.Lineage, v.LocalLogStartOffset)
 			p.recordLocked(&v, v.Next() == policy.Upload)

@@ -219,7 +219,7 @@ func (s *Service) prepare(v *situation) (*partlog.Export, *layout.Upload, error)
 	}
 	u, err := layout.Prepare(s.ctx, layout.Source{
 		Batches: export.Batches, Bytes: export.Batches.Size(), StartOffset: export.FirstOffset, EndOffset: export.EndOffset,
-		Aborted: export.Aborted, State: layout.State{History: export.Epochs, Producers: export.Producers},
+		Aborted: export.Aborted, History: export.Epochs, Producers: export.Producers,
 	})
 	if changed := export.Check(); changed != nil {
 		return nil, nil, changed

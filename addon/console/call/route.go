@@ -75,8 +75,8 @@ func replaceNilSlices(v reflect.Value) {
 	case reflect.Pointer:
 		replaceNilSlices(v.Elem())
 	case reflect.Struct:
-		for i := range v.NumField() {
-			replaceNilSlices(v.Field(i))
+		for _, field := range v.Fields() {
+			replaceNilSlices(field)
 		}
 	case reflect.Slice:
 		if v.IsNil() && v.CanSet() {

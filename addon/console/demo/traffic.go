@@ -59,7 +59,7 @@ var streams = []stream{
 		},
 	},
 	{
-		topic:    topic{name: "stock", partitions: 1},
+		name: "stock", partitions: 1,
 		producer: "inventory", perSecond: 0.1, schemas: stockSchemas,
 		value: func(string) string {
 			return fmt.Sprintf(`{"item":%q,"quantity":%d,"warehouses":[%q]}`, oneOf("kettle", "lamp", "notebook", "umbrella"), 1+rand.N(500), oneOf("north", "south"))

@@ -77,8 +77,8 @@ func NewGroup(g *groups.Group) Group {
 	slices.SortFunc(shown.Members, func(a, b member) int { return cmp.Or(cmp.Compare(a.ClientID, b.ClientID), cmp.Compare(a.ID, b.ID)) })
 	for _, p := range g.Partitions {
 		shown.Offsets = append(shown.Offsets, groupOffset{
-			TopicPartition: call.TopicPartition{Topic: p.Topic, Partition: p.Partition},
-			Committed:      p.Committed, End: p.End, Lag: p.Lag, AgeMs: -1, next: p.Next(),
+			Topic: p.Topic, Partition: p.Partition,
+			Committed: p.Committed, End: p.End, Lag: p.Lag, AgeMs: -1, next: p.Next(),
 		})
 	}
 	return shown

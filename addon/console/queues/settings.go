@@ -107,14 +107,12 @@ func describeSettings(c *call.Call, q queueName) (e effectiveSettings, _ error) 
 	spec := queue.SpecOf(d)
 	maps.DeleteFunc(spec.Configs, func(key, value string) bool { return value == "" || slices.Contains(fieldConfigs, key) })
 	e = effectiveSettings{
-		queueSettings: queueSettings{
-			FIFO: new(client.SameValue("true", d.Configs[queuewire.KeyOrder])), MaxDeliveries: unlessZero(int32(spec.MaxDeliveries)),
-			DelayMs: unlessZero(spec.Delay.Milliseconds()), BackoffMs: new(spec.Backoff.Milliseconds()),
-			MaxBackoffMs: unlessZero(number(d.Configs[queuewire.BackoffMaxMs])), TTLMs: unlessZero(spec.TTL.Milliseconds()),
-			LockMs: unlessZero(spec.Lock.Milliseconds()), Bind: spec.Bind, BindHeaders: spec.BindHeaders,
-			MatchAny: new(d.Configs[queuewire.FilterMatch] == "any"), DeadLetterTopic: d.DeadLetterTopic,
-			NoDeadLetters: &spec.NoDeadLetters, Configs: spec.Configs,
-		},
+		FIFO: new(client.SameValue("true", d.Configs[queuewire.KeyOrder])), MaxDeliveries: unlessZero(int32(spec.MaxDeliveries)),
+		DelayMs: unlessZero(spec.Delay.Milliseconds()), BackoffMs: new(spec.Backoff.Milliseconds()),
+		MaxBackoffMs: unlessZero(number(d.Configs[queuewire.BackoffMaxMs])), TTLMs: unlessZero(spec.TTL.Milliseconds()),
+		LockMs: unlessZero(spec.Lock.Milliseconds()), Bind: spec.Bind, BindHeaders: spec.BindHeaders,
+		MatchAny: new(d.Configs[queuewire.FilterMatch] == "any"), DeadLetterTopic: d.DeadLetterTopic,
+		NoDeadLetters: &spec.NoDeadLetters, Configs: spec.Configs,
 		DefaultLockMs: number(inherited[queuewire.Lock.Kafka]), DefaultMaxDeliveries: number(inherited[queuewire.Deliveries.Kafka]),
 		DefaultMaxBackoffMs: queuewire.DefaultBackoffMaxMs,
 	}

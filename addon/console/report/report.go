@@ -180,7 +180,7 @@ func (all Reports) Logs(topics []string) map[string]offsets.Topic {
 		for _, r := range all {
 			for p := range r.Logs[topic] {
 				best, _ := all.Log(topic, p)
-				partitions[p] = offsets.Log{Range: offsets.Range{Start: best.Start, End: best.HighWatermark}}
+				partitions[p] = offsets.Log{Start: best.Start, End: best.HighWatermark}
 			}
 		}
 		logs[topic] = offsets.Topic{Partitions: partitions}

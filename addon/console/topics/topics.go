@@ -78,7 +78,7 @@ type topicTotals struct {
 }
 
 func NewTopic(c *call.Call, m kmsg.MetadataResponseTopic, all report.Reports) Topic {
-	t := Topic{topicSummary: topicSummary{Name: call.TextOf(m.Topic), Internal: owntopic.Is(call.TextOf(m.Topic)), PartitionCount: len(m.Partitions)}}
+	t := Topic{Name: call.TextOf(m.Topic), Internal: owntopic.Is(call.TextOf(m.Topic)), PartitionCount: len(m.Partitions)}
 	t.ID = call.TopicID(m)
 	for _, mp := range m.Partitions {
 		p := partition{Index: mp.Partition, Leader: mp.Leader, LeaderEpoch: mp.LeaderEpoch, HighWatermark: -1}

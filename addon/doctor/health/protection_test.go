@@ -22,7 +22,7 @@ type fixture struct {
 }
 
 func protected() *fixture {
-	f := &fixture{Cluster: Cluster{HasController: true, Now: time.UnixMilli(nowMs), Quorum: &quorum.Quorum{}}, contacts: make([][]report.Contact, 3)}
+	f := &fixture{HasController: true, Now: time.UnixMilli(nowMs), Quorum: &quorum.Quorum{}, contacts: make([][]report.Contact, 3)}
 	f.Quorum.LeaderID = 1
 	for id := int32(1); id <= 3; id++ {
 		f.Brokers = append(f.Brokers, Broker{ID: id, Rack: itoa(id), Configs: map[string]string{services: "[]"}})

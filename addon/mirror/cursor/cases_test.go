@@ -83,7 +83,7 @@ func (s *scene) setSource(t *testing.T, d *datadriven.TestData) {
 	s.start, s.leader, s.epochEnd = number(t, d, "start", 0), number(t, d, "leader", 1), number(t, d, "epoch-end", -1)
 	s.retention = retention(t, d)
 	s.source = nil
-	for _, word := range strings.Fields(d.Input) {
+	for word := range strings.FieldsSeq(d.Input) {
 		b, err := parseBatch(word)
 		if err != nil {
 			t.Fatal(err)

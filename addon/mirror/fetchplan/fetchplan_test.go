@@ -42,7 +42,7 @@ func TestPlans(t *testing.T) {
 
 func request(t *testing.T, s *Session, input string) string {
 	var wanted []Want
-	for _, word := range strings.Fields(input) {
+	for word := range strings.FieldsSeq(input) {
 		var w Want
 		if _, err := fmt.Sscanf(word, "%1s-%d@%d", &w.Partition.Topic, &w.Partition.Index, &w.Position.Offset); err != nil {
 			t.Fatal(err)

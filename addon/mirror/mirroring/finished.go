@@ -49,7 +49,7 @@ func (p *pass) withFinished(ctx context.Context, g plan.Group, positions plan.Po
 				return err
 			}
 			// With any other epoch than the stored one, the read would fence the source's leader.
-			state, err := sendShareState(ctx, p.source, sharestate.Request{Op: sharestate.Read, Key: key, State: sharestate.State{LeaderEpoch: summary.LeaderEpoch}})
+			state, err := sendShareState(ctx, p.source, sharestate.Request{Op: sharestate.Read, Key: key, LeaderEpoch: summary.LeaderEpoch})
 			if err != nil {
 				return err
 			}

@@ -99,7 +99,7 @@ func (p *pass) adopt(ctx context.Context, t *metadata.Topic, original *kmsg.Meta
 		}
 		*entry = storedTopic{Rewind: rewind, Configs: before, Partitions: map[int32]storedPartition{}}
 		for index := range from.partitions {
-			entry.Partitions[index] = storedPartition{Progress: cursor.Progress{Begun: true, CaughtUpMs: from.atMs}}
+			entry.Partitions[index] = storedPartition{Begun: true, CaughtUpMs: from.atMs}
 		}
 		return nil
 	})

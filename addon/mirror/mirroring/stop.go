@@ -278,7 +278,7 @@ func (p *pass) stoppedTopics() (topics []status.Topic, partitions []status.Parti
 		for index, s := range entry.Partitions {
 			stop := cmp.Or(s.Stop, &stopPoint{SourceEnd: -1})
 			partitions = append(partitions, status.Partition{
-				Topic: t.Name, Index: index, LeaderEpoch: -1, Condition: status.Condition{State: status.Stopped, Detail: s.Diverged},
+				Topic: t.Name, Index: index, LeaderEpoch: -1, State: status.Stopped, Detail: s.Diverged,
 				End: stop.End, SourceEnd: stop.SourceEnd, LagRecords: max(0, stop.SourceEnd-max(stop.End, s.Start)),
 				Skipped: s.Skipped, SourceEpochs: s.Epochs, Aborted: stop.Aborted,
 			})

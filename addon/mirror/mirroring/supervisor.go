@@ -250,7 +250,7 @@ func (s *supervisor) dueAt() time.Duration {
 func (p *pass) logProblems() {
 	now := map[status.Problem]bool{}
 	for _, problem := range p.found.problems {
-		key := status.Problem{Subject: problem.Subject, Condition: status.Condition{State: problem.State}}
+		key := status.Problem{Subject: problem.Subject, State: problem.State}
 		now[key] = true
 		if !p.memory.logged[key] {
 			p.o.Log.Warn("mirror has a problem", zap.String("mirror", p.name), zap.String("with", problem.Subject),

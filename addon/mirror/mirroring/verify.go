@@ -84,7 +84,7 @@ func (s *supervisor) verify(records bool) *status.Audit {
 	if overview == nil {
 		return nil
 	}
-	p := newPass(s.o, s.definition, &memory{lasting: lasting{seen: seen}})
+	p := newPass(s.o, s.definition, &memory{seen: seen})
 	audit, subject, err := p.verify(s.ctx, overview.Problems, records)
 	if err != nil {
 		audit = status.Audit{AtMs: s.o.Clock.NowMs()}.With(uncompared(subject, err))

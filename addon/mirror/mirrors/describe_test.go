@@ -16,8 +16,8 @@ func TestMerge_PausedOnlyOnceEveryLeaderHasStopped(t *testing.T) {
 		status.Paused:   status.Paused,
 	} {
 		m := merge([]status.Report{
-			{Goal: mirror.Pause, Overview: &status.Overview{}, Partitions: []status.Partition{{Topic: "t", Condition: status.Condition{State: status.Paused}}}},
-			{Goal: mirror.Run, Partitions: []status.Partition{{Topic: "t", Index: 1, Condition: status.Condition{State: leaders}}}},
+			{Goal: mirror.Pause, Overview: &status.Overview{}, Partitions: []status.Partition{{Topic: "t", State: status.Paused}}},
+			{Goal: mirror.Run, Partitions: []status.Partition{{Topic: "t", Index: 1, State: leaders}}},
 		})
 		if m.State != want {
 			t.Errorf("with a partition that is %s, the mirror is %s, want %s", leaders, m.State, want)

@@ -14,7 +14,7 @@ func TestGroupView_RewritesWhatADeletionTakesFromAShareGroup(t *testing.T) {
 	source := Positions{sibling: {Offset: 1}, other: {Offset: 1}}
 	local := Positions{sibling: {Offset: 1}, other: {Offset: 1}, rehearsed: {Offset: 1}}
 	for share, want := range map[bool]Positions{false: {}, true: {sibling: {Offset: 1}}} {
-		write, remove, after := GroupView{Group: Group{Share: share}, Source: source, Safe: source, Local: local}.Plan(logs)
+		write, remove, after := GroupView{Share: share, Source: source, Safe: source, Local: local}.Plan(logs)
 		if !maps.Equal(write, want) || len(remove) != 1 || !maps.Equal(after.Positions, source) {
 			t.Errorf("share=%t: writes %v, removes %v, and leaves %v", share, write, remove, after.Positions)
 		}

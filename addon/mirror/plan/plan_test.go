@@ -256,7 +256,7 @@ func (s *script) findings(found []status.Finding) (lines []string) {
 }
 
 func (s *script) group() []string {
-	v := GroupView{Group: Group{Share: s.HasArg("share")}, Source: s.positions("source"), Local: s.positions("local"), Safe: s.positions("safe"), Moved: s.HasArg("moved")}
+	v := GroupView{Share: s.HasArg("share"), Source: s.positions("source"), Local: s.positions("local"), Safe: s.positions("safe"), Moved: s.HasArg("moved")}
 	if s.HasArg("final") {
 		v.Final = func(topic string) bool { return topic == s.arg("final") }
 	}
@@ -556,7 +556,7 @@ func TestTopic_UnderLoad(t *testing.T) {
 		{status.Running, 9, 12, "true [t-0 has reached offset 9 of 10]"},
 		{status.Paused, 9, 12, "false [t-0 has reached offset 9 of 10]"},
 	} {
-		report := status.Partition{Condition: status.Condition{State: test.state}, End: test.copied}
+		report := status.Partition{State: test.state, End: test.copied}
 		topic := Topic{Name: "t", Copies: []Copy{{Original: Original{Stable: test.stable, End: 10}, Report: report}}}
 		if got := fmt.Sprint(topic.CatchesUp(), topic.Findings()); got != test.want {
 			t.Errorf("%+v: %s", test, got)

@@ -47,7 +47,7 @@ func TestGate(t *testing.T) {
 
 func batchOf(t *testing.T, input string) []byte {
 	builder := record.NewBuilder(record.Unattributed())
-	for _, word := range strings.Fields(input) {
+	for word := range strings.FieldsSeq(input) {
 		var parts [4][]byte
 		for i, text := range strings.Split(word, ":") {
 			parts[i], _ = hex.DecodeString(text)

@@ -132,7 +132,7 @@ func TestMirrorBucket_AForcedStopNamesAnEmptiedTopic(t *testing.T) {
 	runMirror(t, 1, func(l mirrorLink) {
 		l.emptyAndStall()
 		l.Contains(l.switchOver(mirrors.Stop{Force: true}).Audit, "`sluice restore t`")
-		l.restore(backup.Request{Selection: backup.Selection{Topics: []string{"t"}}})
+		l.restore(backup.Request{Topics: []string{"t"}})
 		l.Equal(logRanges(l.Cluster, "t")["t"][0].End, "1")
 	}, withBucket(t, 10*time.Second))
 }
@@ -176,6 +176,6 @@ func TestMirrorBucket_ADrillStaysUndoneAfterAFailover(t *testing.T) {
 		// The deleted segments do not end the grace period of earlier offsets.
 		l.Must(kadm.NewClient(l.Kafka).DeleteRecords(l.Context(), kadm.Offsets{"busy": {0: {Topic: "busy", At: 1}}}))
 		l.Pass(time.Minute)
-		l.Equal(l.restore(backup.Request{Selection: backup.Selection{Topics: []string{"busy"}}}).Undeleted, "1")
+		l.Equal(l.restore(backup.Request{Topics: []string{"busy"}}).Undeleted, "1")
 	}, withBucket(t, 10*time.Second))
 }

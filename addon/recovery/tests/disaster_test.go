@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path"
 	"slices"
@@ -54,16 +55,14 @@ func atDisaster(t *testing.T, nodes int, static, withBucket bool, test func(*dis
 }
 
 func (d *disaster) tune(id int32, configs map[string]string) {
-	for key, value := range map[string]string{
+	maps.Copy(configs, map[string]string{
 		"metadata.log.dir": siteMetadataDir, "sluice.schema.registry.address": fmt.Sprintf("node%d:%d", id, registryPort),
 		"offsets.topic.num.partitions": "2", "offsets.topic.replication.factor": "3", "default.replication.factor": "3",
 		"transaction.state.log.num.partitions": "1", "share.coordinator.state.topic.num.partitions": "1",
 		"rlmm.config.remote.log.metadata.topic.num.partitions": "1", "sluice.tiered.state.interval.ms": "5000",
 		"sluice.log.remote.upload.max.age.ms": "3000", "remote.log.manager.task.interval.ms": "2000",
 		"log.retention.check.interval.ms": "2000", "log.initial.task.delay.ms": "0", "sluice.controls.enable": "true",
-	} {
-		configs[key] = value
-	}
+	})
 	delete(configs, "controller.quorum.auto.join.enable")
 	if d.bucket != nil {
 		configs["sluice.tiered.storage"] = d.bucket.URL()

@@ -20,7 +20,7 @@ import (
 	"sluice/broker/brokertest"
 )
 
-var undeletion = backup.Request{Selection: backup.Selection{Topics: []string{"t"}}}
+var undeletion = backup.Request{Topics: []string{"t"}}
 
 func (d *disaster) commit(group, topic string, offset int64) {
 	d.admin(func(ctx context.Context, admin *kadm.Client) {
@@ -126,7 +126,7 @@ func TestUndelete_IsFinishedByTheSameCommand(t *testing.T) {
 			d.Contains(report.Failures, "`sluice copy t t-saved`, delete it, and restore it with --at")
 			d.admin(func(ctx context.Context, admin *kadm.Client) { d.Must(admin.DeleteTopic(ctx, "t")) })
 			synctest.Wait()
-			report, err = d.restore(d.Context(), backup.Request{Selection: backup.Selection{Topics: []string{"t"}, At: beforeDeletion}})
+			report, err = d.restore(d.Context(), backup.Request{Topics: []string{"t"}, At: beforeDeletion})
 			d.Must(err)
 			d.Equal(report.Failures, "[]")
 			d.Settle(30 * time.Second)

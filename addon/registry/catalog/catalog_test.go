@@ -74,7 +74,7 @@ func TestModel(t *testing.T) {
 			"register": func(t *rapid.T) {
 				subject := subjects.Draw(t, "subject")
 				name := rapid.SampledFrom([]string{"A", "B", "C", "D"}).Draw(t, "name")
-				p := Proposal{Definition: Definition{Text: `{"type":"fixed","name":"` + name + `","size":1}`}}
+				p := Proposal{Text: `{"type":"fixed","name":"` + name + `","size":1}`}
 				if rapid.Bool().Draw(t, "refers") {
 					p.Text = `{"type":"array","items":"` + name + `"}`
 					p.References = []Reference{{name, subjects.Draw(t, "referenced"), numbers.Draw(t, "at")}}
@@ -160,7 +160,7 @@ func TestForeignLog(t *testing.T) {
 	if got := fmt.Sprint(c.Subjects(AnyContext, Live), c.Contexts(), c.EffectiveConfig("old").Level, c.HighestID(DefaultContext)); got != "[old ruled] [. .c]FULL9" {
 		t.Errorf("got %s", got)
 	}
-	if v, written, err := c.Register(format.Parse, "old", Proposal{Definition: Definition{Text: `"int"`}}); err != nil || v.ID != 7 || written != nil {
+	if v, written, err := c.Register(format.Parse, "old", Proposal{Text: `"int"`}); err != nil || v.ID != 7 || written != nil {
 		t.Errorf("a schema that another registry printed differently was not found: %+v, %v", v, err)
 	}
 	if _, written, _ := c.DeleteVersion("ruled", 1, false); !strings.Contains(string(written[0].Value), `"ruleSet":{"domainRules":[{"name":"r"}]}`) {
@@ -192,7 +192,7 @@ func TestRecords_HaveConfluentsFormat(t *testing.T) {
 		c = replay(t, c, written)
 	}
 	apply(c.Configure("", ConfigUpdate{"compatibility": json.RawMessage(`"full"`)}))
-	apply(c.Register(format.Parse, ":.c:a<b", Proposal{Definition: Definition{Text: `"int"`}}))
+	apply(c.Register(format.Parse, ":.c:a<b", Proposal{Text: `"int"`}))
 	apply(c.DeleteSubject(":.c:a<b", false))
 	written, err := c.SetMode(":.c:", Import, false)
 	apply(nil, written, err)
@@ -220,7 +220,7 @@ func TestVersionsOfEarlierReleasesAreFound(t *testing.T) {
 			t.Errorf("GUID %s has ID %d", text, id)
 		}
 	}
-	same := Proposal{Definition: Definition{Type: "PROTOBUF", Text: `syntax = "proto3"; enum E { Z = 0; B = 2; A = 1; }`}, Normalize: true}
+	same := Proposal{Type: "PROTOBUF", Text: `syntax = "proto3"; enum E { Z = 0; B = 2; A = 1; }`, Normalize: true}
 	if v, written, err := c.Register(format.Parse, "p", same); err != nil || v.ID != 2 || written != nil {
 		t.Errorf("registering again: %v, %s, %v", v, written, err)
 	}
@@ -325,7 +325,7 @@ func TestVersions_TakeLessMemoryThanTheirTexts(t *testing.T) {
 func TestFullCatalog_AcceptsDeletions(t *testing.T) {
 	c := replay(t, new(Catalog), records(foreignLog))
 	c.bytes = MaxBytes
-	if _, _, err := c.Register(format.Parse, "new", Proposal{Definition: Definition{Text: `"int"`}}); err == nil || !strings.Contains(err.Error(), "full") {
+	if _, _, err := c.Register(format.Parse, "new", Proposal{Text: `"int"`}); err == nil || !strings.Contains(err.Error(), "full") {
 		t.Errorf("registration: %v", err)
 	}
 	if _, _, err := c.DeleteSubject("gone", true); err != nil {
@@ -345,7 +345,7 @@ func FuzzApply(f *testing.F) {
 		c := editor.Done()
 		dump(c)
 		for subject := range entriesOf(&c.subjects) {
-			_, _, _ = c.Register(format.Parse, subject, Proposal{Definition: Definition{Text: `"int"`}})
+			_, _, _ = c.Register(format.Parse, subject, Proposal{Text: `"int"`})
 			_, _, _ = c.DeleteSubject(subject, true)
 		}
 	})
@@ -365,7 +365,7 @@ func TestIDs_SkipOnceInEachEpochAndContext(t *testing.T) {
 		{"f", 6, 2, 2_000_005}, {"g", 7, 2, 2_000_006},
 	} {
 		text := fmt.Sprintf(`{"type":"fixed","name":"F","size":%d}`, step.schema)
-		v, written, err := replay(t, new(Catalog), compact(log)).Register(format.Parse, step.subject, Proposal{Definition: Definition{Text: text}, IDEpoch: step.epoch})
+		v, written, err := replay(t, new(Catalog), compact(log)).Register(format.Parse, step.subject, Proposal{Text: text, IDEpoch: step.epoch})
 		if err != nil || v.ID != step.want {
 			t.Fatalf("step %d: %+v, %v; want ID %d", i, v, err, step.want)
 		}

@@ -182,7 +182,7 @@ func (c *Codec) decodeFramed(ctx context.Context, r *kgo.Record, part Part) (Dec
 }
 
 func decode(s schema.Schema, payload []byte) (d Decoded, err error) {
-	d = Decoded{Origin: Origin{Type: s.Type()}, schema: s, payload: payload}
+	d = Decoded{Type: s.Type(), schema: s, payload: payload}
 	if _, isLocal := s.(*Local); d.Type == schema.Protobuf && !isLocal {
 		payload = withIndexes(s, payload)
 	}

@@ -166,7 +166,7 @@ func TestOlderRegistry(t *testing.T) {
 		"POST /subjects/s/versions": `{"id":9}`, "POST /subjects/s": version,
 		"GET /subjects": `["s","gone"]`, "GET /subjects/s/versions/latest": version,
 	})
-	want := Version{Subject: "s", Version: 4, ID: 9, Definition: Definition{Type: "AVRO", Text: `"int"`}}
+	want := Version{Subject: "s", Version: 4, ID: 9, Type: "AVRO", Text: `"int"`}
 	if got, err := c.Register(t.Context(), "s", want.Definition, false); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("Register = %+v, %v", got, err)
 	}

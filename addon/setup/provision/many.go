@@ -178,6 +178,6 @@ func (p *planner) latestOf(ctx context.Context, subject string) (schemas.Version
 	v := p.known.latest[subject]
 	return schemas.Version{
 		Subject: subject, Version: v.Version, ID: v.ID,
-		Definition: schemas.Definition{Type: v.Type, Text: v.Text, References: v.References, Metadata: v.Metadata, Rules: v.RuleSet},
+		Type: v.Type, Text: v.Text, References: v.References, Metadata: v.Metadata, Rules: v.RuleSet,
 	}, nil
 }

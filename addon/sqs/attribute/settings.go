@@ -73,7 +73,7 @@ const ScopeGroup = "messageGroup"
 
 // Defaults returns the settings of a new standard queue.
 func Defaults() Settings {
-	return Settings{Visibility: 30, Retention: 4 * 24 * 60 * 60, Own: Own{MaxBytes: sqswire.MaxBytes, DedupScope: "queue", ThroughputLimit: "perQueue"}}
+	return Settings{Visibility: 30, Retention: 4 * 24 * 60 * 60, MaxBytes: sqswire.MaxBytes, DedupScope: "queue", ThroughputLimit: "perQueue"}
 }
 
 // FromConfigs returns the settings of a group that is a queue. Its dead-letter topic counts as a

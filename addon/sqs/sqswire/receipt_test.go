@@ -3,11 +3,10 @@ package sqswire
 import (
 	"testing"
 
-	"sluice/broker/share/jobcall"
 	"sluice/protocol/uuid"
 )
 
-var example = Receipt{Topic: uuid.UUID{1}, Partition: 2, Lease: jobcall.Lease{Offset: 3, Deliveries: 4, Holder: 5, ReceivedMs: 6}}
+var example = Receipt{Topic: uuid.UUID{1}, Partition: 2, Offset: 3, Deliveries: 4, Holder: 5, ReceivedMs: 6}
 
 func TestParse_AcceptsOnlyAnIntactHandleOfItsQueue(t *testing.T) {
 	text := example.Encode("q")

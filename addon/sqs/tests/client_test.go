@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"strings"
 	"testing"
@@ -76,9 +77,7 @@ func (c sqsClient) post(header http.Header, body []byte) (r sqsResponse, text []
 func (c sqsClient) try(action, queue string, in object) sqsResponse {
 	c.Helper()
 	all := object{"QueueUrl": "http://anywhere/000000000000/" + queue}
-	for key, value := range in {
-		all[key] = value
-	}
+	maps.Copy(all, in)
 	body, _ := json.Marshal(all)
 	header := http.Header{"X-Amz-Target": {"AmazonSQS." + action}}
 	if c.key != "" {
@@ -159,9 +158,7 @@ func (c sqsClient) receive(queue, want string) []sqsMessage {
 func (c sqsClient) receiveWith(queue string, options object, want string) []sqsMessage {
 	c.Helper()
 	in := object{"MaxNumberOfMessages": 10, "AttributeNames": []string{"All"}, "MessageAttributeNames": []string{"All"}}
-	for key, value := range options {
-		in[key] = value
-	}
+	maps.Copy(in, options)
 	messages := c.do("ReceiveMessage", queue, in).Messages
 	var bodies []string
 	for _, m := range messages {

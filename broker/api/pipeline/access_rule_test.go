@@ -47,10 +47,10 @@ func TestCheckAccess(t *testing.T) {
 		"late listener while loading": {kmsg.Vote, originNetwork, root, "LATE", false, replyHangup},
 		"late listener":               {kmsg.Vote, originNetwork, root, "LATE", true, served},
 	} {
-		h := &Pipeline{Node: Node{
+		h := &Pipeline{
 			Config:     func() *config.Broker { return static },
 			Authorizer: authz.New(acl.Policy{SuperUsers: []acl.Principal{acl.UserNamed("root")}, AllowIfNoACL: !c.loaded}, nil),
-		}}
+		}
 		if c.loaded {
 			h.Authorizer.Load(func() *acl.Index { return new(acl.Index) })
 		}

@@ -94,7 +94,7 @@ func TestOperations_ListsWhatIsAllowed(t *testing.T) {
 
 func TestAuditChange_LogsWhoHasChangedWhat(t *testing.T) {
 	core, logs := observer.New(zap.InfoLevel)
-	c := anonymousClient(&Pipeline{Node: Node{Audit: audit.New(zap.New(core), clock.System())}})
+	c := anonymousClient(&Pipeline{Audit: audit.New(zap.New(core), clock.System())})
 	c.AuditChange(acl.Group, "g", "deleted %d offsets", 2)
 	if logs.Len() != 1 {
 		t.Fatalf("logged %v", logs.All())

@@ -9,7 +9,7 @@ import (
 
 // idleControlStages returns a function that passes a request through only the controls' stages.
 func idleControlStages() func() {
-	h := &Pipeline{Node: Node{Faults: new(fault.Set), Trace: new(trace.Hub)}, stages: []stage{
+	h := &Pipeline{Faults: new(fault.Set), Trace: new(trace.Hub), stages: []stage{
 		{origins: originNetwork, onRequest: beginTrace, onReply: endTrace},
 		{origins: originNetwork, onRequest: traceRequest},
 		{origins: originNetwork, onRequest: injectFault, onReply: finishFault},

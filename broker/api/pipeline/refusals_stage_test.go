@@ -49,7 +49,7 @@ func TestReportErrors(t *testing.T) {
 		{name: "a first join", key: kmsg.JoinGroup, err: kerr.MemberIDRequired},
 		{name: "a member that joins again", key: kmsg.Heartbeat, err: kerr.UnknownMemberID},
 	} {
-		h := &Pipeline{Node: Node{Refusals: refusal.NewLog(zap.NewNop(), clock.System())}}
+		h := &Pipeline{Refusals: refusal.NewLog(zap.NewNop(), clock.System())}
 		c := &Context{pipeline: h, origin: originNetwork, ClientID: test.clientID, Key: test.key.Int16()}
 		c.reported.Store(test.reported)
 		noteUnattended(c, inbound{request: test.key.Request()})

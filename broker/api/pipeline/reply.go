@@ -70,7 +70,7 @@ func Raw(segments []server.Segment, o RawOptions) Reply {
 
 // RawWithFailures is Raw for a body whose partitions failed with the given error codes.
 func RawWithFailures(segments []server.Segment, failures []int16, done func()) Reply {
-	return Reply{kind: replyRaw, raw: &rawBody{segments: segments, RawOptions: RawOptions{Done: done}, failures: failures}}
+	return Reply{kind: replyRaw, raw: &rawBody{segments: segments, Done: done, failures: failures}}
 }
 
 // ReservedIn marks a Raw reply whose memory the handler has reserved in pool, and releases when it is done.

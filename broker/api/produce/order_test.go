@@ -10,7 +10,7 @@ import (
 )
 
 func keyOfProducer(id int) sequenceKey {
-	return sequenceKey{writerKey: writerKey{producer: record.ProducerID(id)}}
+	return sequenceKey{producer: record.ProducerID(id)}
 }
 
 func TestRefusedBatches_KeepsTheNewestWithinItsLimit(t *testing.T) {

@@ -150,11 +150,12 @@ func (l *Log) add(k key, host string, c cause) (_ report.Refusal, due bool) {
 	}
 	r, known := touch(list, k)
 	if !known || now-r.lastAt >= keepFor {
-		*r = kept{logAt: now, canEnd: c.outage && !k.unanswered, Refusal: report.Refusal{
+		*r = kept{
+			logAt: now, canEnd: c.outage && !k.unanswered,
 			Kind: k.kind, ClientID: strings.Clone(k.clientID), User: strings.Clone(k.user), Topic: strings.Clone(k.topic), Group: strings.Clone(k.group),
 			Subject: strings.Clone(k.subject), Error: cmp.Or(k.name, kerr.TypedErrorForCode(k.code).Message),
 			Setting: c.setting, Change: c.change, Unanswered: k.unanswered,
-		}}
+		}
 	}
 	r.Host, r.Reason = host, strings.Clone(printable(c.reason))
 	r.Count++

@@ -92,13 +92,11 @@ func (g *classicGroup) upgradedMembers(o *op, epoch int32) ([]*consumerMember, e
 		maps.Copy(taken, assigned)
 		reports = append(reports, o.topics.ownership(subscription))
 		members = append(members, &consumerMember{
-			id: m.id,
-			ConsumerMember: logrecord.ConsumerMember{
-				InstanceID: m.instanceID, RackID: subscription.Rack, ClientID: m.clientID, ClientHost: m.clientHost,
-				Topics: subscription.Topics, Regex: new(""), RebalanceTimeoutMs: m.rebalanceTimeoutMs,
-				Classic: encodeProtocols(m.sessionTimeoutMs, m.protocols),
-			},
-			progress: progress{epoch: epoch, previousEpoch: epoch, assigned: assigned},
+			id:         m.id,
+			InstanceID: m.instanceID, RackID: subscription.Rack, ClientID: m.clientID, ClientHost: m.clientHost,
+			Topics: subscription.Topics, Regex: new(""), RebalanceTimeoutMs: m.rebalanceTimeoutMs,
+			Classic: encodeProtocols(m.sessionTimeoutMs, m.protocols),
+			epoch:   epoch, previousEpoch: epoch, assigned: assigned,
 		})
 	}
 	// A cooperative member keeps consuming during a rebalance, when the group may have no assignment

@@ -39,9 +39,9 @@ func (h *consumerHarness) stableWith(members ...assignee) {
 
 func TestUpgrade_RefusesAGroupThatItCannotRepresent(t *testing.T) {
 	for name, members := range map[string][]assignee{
-		"another protocol type":  {{who: who{kind: "connect"}}},
+		"another protocol type":  {{kind: "connect"}},
 		"too many members":       {{}, {}, {}},
-		"malformed subscription": {{who: who{metadata: []byte{0}}}},
+		"malformed subscription": {{metadata: []byte{0}}},
 		"malformed assignment":   {{assignment: []byte{0}}},
 		"user data":              {{assignment: (&kmsg.ConsumerMemberAssignment{UserData: []byte{1}}).AppendTo(nil)}},
 		"a shared partition":     {{assignment: assignmentOfA(0)}, {assignment: assignmentOfA(0)}},
@@ -90,7 +90,7 @@ func TestUpgrade_ByAStaticMemberRebalancesOnlyAnUnfinishedAssignment(t *testing.
 
 func TestUpgrade_ReadsTheSubscriptionOfTheSelectedProtocol(t *testing.T) {
 	h := newConsumerHarness(t)
-	h.stableWith(assignee{who: who{protocols: []string{"custom", "range"}}}, assignee{})
+	h.stableWith(assignee{protocols: []string{"custom", "range"}}, assignee{})
 	h.m.classic("g").members[0].protocols[0].metadata = []byte("custom")
 	h.beatAt(*onA("x"), joinEpoch, nil)
 }
@@ -99,7 +99,7 @@ func TestUpgrade_GivesNoPartitionToAMemberThatOnlyClaimsIt(t *testing.T) {
 	h := newConsumerHarness(t)
 	owned := []kmsg.ConsumerMemberMetadataOwnedPartition{{Topic: topicA, Partitions: []int32{0}}}
 	claim := (&kmsg.ConsumerMemberMetadata{Version: 1, Topics: []string{topicA}, OwnedPartitions: owned}).AppendTo(nil)
-	h.stableWith(assignee{assignment: assignmentOfA(0, 1, 2, 3)}, assignee{who: who{metadata: claim}})
+	h.stableWith(assignee{assignment: assignmentOfA(0, 1, 2, 3)}, assignee{metadata: claim})
 	h.beatAt(*onA("x"), joinEpoch, nil)
 	if got := h.m.DescribeConsumerGroup("g").Members[1].Assignment.TopicPartitions; len(got) > 0 {
 		t.Errorf("the second member holds %+v", got)

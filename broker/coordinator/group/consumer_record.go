@@ -70,7 +70,7 @@ func targetRecord(sorted []topicpartition.Key) *logrecord.TargetAssignment {
 
 func (g *consumerGroup) ensureMember(id string) *consumerMember {
 	if g.members[id] == nil {
-		g.members[id] = &consumerMember{id: id, progress: progress{previousEpoch: leaveEpoch}}
+		g.members[id] = &consumerMember{id: id, previousEpoch: leaveEpoch}
 	}
 	return g.members[id]
 }

@@ -19,7 +19,7 @@ func TestTarget_IsLoggedForNewMembersAndChanges(t *testing.T) {
 
 func TestAssignmentOrder_PutsStaticMembersFirst(t *testing.T) {
 	static := func(id, instanceID string) *consumerMember {
-		return &consumerMember{id: id, ConsumerMember: logrecord.ConsumerMember{InstanceID: &instanceID}}
+		return &consumerMember{id: id, InstanceID: &instanceID}
 	}
 	ordered := []*consumerMember{static("z", "1"), static("y", "2"), {id: "a"}, {id: "b"}}
 	for i, a := range ordered {

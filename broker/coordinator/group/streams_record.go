@@ -40,7 +40,7 @@ func (g *streamsGroup) swapMember(key logrecord.GroupStateKey, value logrecord.G
 	case m == nil && value == nil:
 		return nil
 	case m == nil:
-		m = &streamsMember{id: key.Item, Progress: streams.Progress{State: streams.Stable}}
+		m = &streamsMember{id: key.Item, State: streams.Stable}
 		g.members[m.id] = m
 	case key.Type == logrecord.KeyStreamsMember:
 		previous = new(m.StreamsMember)

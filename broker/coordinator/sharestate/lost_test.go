@@ -44,7 +44,7 @@ func TestWrite_AfterALoss(t *testing.T) {
 
 	t.Run("a read keeps the evidence", func(t *testing.T) {
 		h := start(t, nothing)
-		_, effects, err := h.m.Do(h.nowMs, Request{Op: Read, Key: keyA, State: State{LeaderEpoch: 5}, LostFrom: new(int64(10))})
+		_, effects, err := h.m.Do(h.nowMs, Request{Op: Read, Key: keyA, LeaderEpoch: 5, LostFrom: new(int64(10))})
 		if err != nil || len(effects.Records) != 0 {
 			t.Errorf("%d records, %v", len(effects.Records), err)
 		}

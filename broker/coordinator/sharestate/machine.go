@@ -84,7 +84,7 @@ func (m *Machine) Replay(offset int64, _ machine.Producer, parsed machine.Record
 	}
 	e := m.entries[r.Key]
 	if e == nil {
-		e = &entry{State: State{StartOffset: Unset}, snapshotAt: offset}
+		e = &entry{StartOffset: Unset, snapshotAt: offset}
 		m.entries[r.Key] = e
 	}
 	e.fence = max(e.fence, r.Value.LeaderEpoch)
@@ -126,10 +126,7 @@ func CoordinatorKey(k Key) string {
 // ParseCoordinatorKey is the inverse of CoordinatorKey. The group ID may contain colons.
 func ParseCoordinatorKey(text string) (k Key, ok bool) {
 	rest, indexText, _ := strings.CutLast(text, ":")
-	group, topicText, found := strings.CutLast(rest, ":")
-	if !found {
-		return k, false
-	}
+	group, topicText, _ := strings.CutLast(rest, ":")
 	topic, topicErr := uuid.Parse(topicText)
 	index, indexErr := strconv.ParseInt(indexText, 10, 32)
 	k = Key{Group: group, Topic: topic, Partition: int32(index)}

@@ -525,12 +525,7 @@ func (f followers) InSync(topic uuid.UUID, index int32) bool {
 	if !ok || int(index) >= len(t.Partitions) {
 		return false
 	}
-	for _, id := range t.Partitions[index].ISR {
-		if id == metadata.BrokerID(f.id) {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(t.Partitions[index].ISR, metadata.BrokerID(f.id))
 }
 func (followers) Throttled(string, int32) bool { return false }
 

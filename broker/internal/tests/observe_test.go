@@ -75,7 +75,7 @@ func TestMetrics_Transactions(t *testing.T) {
 		t.Fatal(err)
 	}
 	req := kmsg.NewPtrProduceRequest()
-	req.Acks, req.TimeoutMillis, req.TransactionID = -1, 1000, kmsg.StringPtr("observed")
+	req.Acks, req.TimeoutMillis, req.TransactionID = -1, 1000, new("observed")
 	req.Topics = []kmsg.ProduceRequestTopic{{Topic: "watched", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}}}}
 	resp, err := req.RequestWith(t.Context(), b.Client(kgo.MaxVersions(kversion.V3_9_0()))) // topics by their names
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"os"
 	"strings"
@@ -118,9 +119,7 @@ func TestSecure_BadStart(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			settings := map[string]string{"listeners": "SSL://localhost:9092", "security.inter.broker.protocol": "SSL"}
-			for key, value := range test.settings {
-				settings[key] = value
-			}
+			maps.Copy(settings, test.settings)
 			if name == "SASL" {
 				delete(settings, "security.inter.broker.protocol")
 				settings["inter.broker.listener.name"], settings["sasl.mechanism.inter.broker.protocol"] = "SSL", "GSSAPI"

@@ -11,7 +11,7 @@ import (
 
 func idle(id string, sinceMs int64, partitions int32) (offsets []group.IdleOffset) {
 	for p := range partitions {
-		offsets = append(offsets, group.IdleOffset{Committed: group.Committed{Group: id, Topic: "orders", Partition: p}, SinceMs: sinceMs})
+		offsets = append(offsets, group.IdleOffset{Group: id, Topic: "orders", Partition: p, SinceMs: sinceMs})
 	}
 	return offsets
 }

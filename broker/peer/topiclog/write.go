@@ -56,7 +56,7 @@ func (d *driver[T]) commit(changes []*change[T]) (rest []*change[T]) {
 	if pause := d.resume - d.system.Elapsed(); pause > 0 {
 		_ = clock.Sleep(ctx, d.system, pause) // the next step notices the end of ctx
 	}
-	w := &write[T]{driver: d, changes: changes, included: len(changes), attempt: attempt{token: rand.Text()}}
+	w := &write[T]{driver: d, changes: changes, included: len(changes), token: rand.Text()}
 	err := w.prepareAndRun(ctx)
 	if errors.As(err, new(Refusal)) && w.doubts == 0 && w.included > 1 { // together they may be too large
 		for i := range w.included {

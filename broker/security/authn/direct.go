@@ -46,7 +46,7 @@ func (a *Authenticator) CheckPassword(listener, user, password string) (Login, e
 			return login, nil
 		}
 	}
-	return Login{Identity: Identity{User: user}}, errors.New("unknown user or wrong password")
+	return Login{User: user}, errors.New("unknown user or wrong password")
 }
 
 // CheckToken validates an access token as the listener's OAUTHBEARER mechanism does.

@@ -45,8 +45,8 @@ func (a *Authenticator) CheckSignature(listener, name string, signedWith func(se
 		case matches && known:
 			return Login{Identity: m.limit(id)}, nil
 		case matches && secret != "":
-			return Login{Identity: Identity{User: name}}, ErrTokenEnded
+			return Login{User: name}, ErrTokenEnded
 		}
 	}
-	return Login{Identity: Identity{User: name}}, errors.New("neither a PLAIN user nor a live delegation token, or a wrong signature")
+	return Login{User: name}, errors.New("neither a PLAIN user nor a live delegation token, or a wrong signature")
 }

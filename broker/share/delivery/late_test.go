@@ -7,7 +7,6 @@ import (
 
 	"sluice/broker/config"
 	"sluice/broker/share/delivery"
-	"sluice/protocol/record"
 )
 
 // newOverdue returns a queue whose jobs have all timed out with member a.
@@ -20,7 +19,7 @@ func newOverdueWithKeys(t *testing.T, keys ...[]byte) *queueModel {
 	jobs := int64(len(keys))
 	m := newQueueModel(t, 0, config.Queue{KeyOrder: true}, delivery.Rules{LockMs: 100, DeliveryLimit: 5, Window: jobs, DeadLetters: true})
 	for offset := range jobs {
-		m.jobs = append(m.jobs, &job{Record: record.Record{Offset: offset, Key: keys[offset]}, present: true})
+		m.jobs = append(m.jobs, &job{Offset: offset, Key: keys[offset], present: true})
 	}
 	m.scan(jobs, delivery.Relaxed)
 	m.take("a", jobs)
@@ -256,7 +255,7 @@ func TestLate_RemembersOnlyTheLargestFetch(t *testing.T) {
 func TestQueue_AcceptanceBeforeTheScanIsSavedBeforeTheKeysNextJob(t *testing.T) {
 	m := newQueueModel(t, 0, config.Queue{KeyOrder: true}, delivery.Rules{LockMs: 100, DeliveryLimit: 5, Window: 20})
 	for offset := range int64(2) {
-		m.jobs = append(m.jobs, &job{Record: record.Record{Offset: offset, Key: []byte("k")}, present: true})
+		m.jobs = append(m.jobs, &job{Offset: offset, Key: []byte("k"), present: true})
 	}
 	m.scan(2, delivery.Relaxed)
 	m.take("a", 1)

@@ -7,14 +7,13 @@ import (
 	"sluice/broker/coordinator/sharestate"
 	"sluice/broker/share/delivery"
 	"sluice/protocol/ext/queuewire"
-	"sluice/protocol/record"
 )
 
 // The saved count is an int16, and the coordinator ignores a change with a lower one.
 func TestUnlimitedDeliveries_CountSaturates(t *testing.T) {
 	const highest = queuewire.MaxDeliveryCount
 	m := newQueueModel(t, 0, config.Queue{}, delivery.Rules{LockMs: 100, DeliveryLimit: delivery.Unlimited, Window: 20})
-	m.jobs = []*job{{present: true}, {present: true, Record: record.Record{Offset: 1}}}
+	m.jobs = []*job{{present: true}, {present: true, Offset: 1}}
 	m.do(sharestate.Write, sharestate.State{Batches: []sharestate.Batch{{First: 0, Last: 1, Deliveries: highest - 1}}})
 	m.failOver()
 	m.rebuild()

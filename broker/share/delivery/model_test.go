@@ -135,7 +135,7 @@ func (m *model) acquire(member string) {
 
 func (m *model) acknowledge(member string) {
 	first := min(m.w.StartOffset()+m.rng.Int64N(12), logEnd-1)
-	ack, held := delivery.Ack{Range: delivery.Range{First: first, Last: min(first+m.rng.Int64N(3), logEnd-1)}}, true
+	ack, held := delivery.Ack{First: first, Last: min(first+m.rng.Int64N(3), logEnd-1)}, true
 	for _, r := range m.records[ack.First : ack.Last+1] {
 		ack.Types, held = append(ack.Types, int8(1+m.rng.IntN(4))), held && r.holder == member && r.untilMs > m.nowMs
 	}
@@ -174,7 +174,7 @@ func TestModel(t *testing.T) {
 			m.rules = delivery.Rules{LockMs: 100, DeliveryLimit: int16(2 + seed%5), Window: 20, Renew: true, DeadLetters: true}
 			for at := int64(0); at < logEnd; {
 				at = min(at+m.rng.Int64N(6)/5*3, logEnd-1)
-				e := delivery.Extent{Range: delivery.Range{First: at, Last: min(at+m.rng.Int64N(8), logEnd-1)}, Skip: m.rng.IntN(8) == 0}
+				e := delivery.Extent{First: at, Last: min(at+m.rng.Int64N(8), logEnd-1), Skip: m.rng.IntN(8) == 0}
 				for m.extents = append(m.extents, e); at <= e.Last; at++ {
 					m.records[at].exists = !e.Skip
 				}

@@ -6,7 +6,6 @@ import (
 
 	"sluice/broker/config"
 	"sluice/broker/share/delivery"
-	"sluice/protocol/record"
 )
 
 func TestOvertime(t *testing.T) {
@@ -26,7 +25,7 @@ func TestOvertime(t *testing.T) {
 			rules := delivery.Rules{LockMs: 100, DeliveryLimit: 5, Window: 4, Renew: true}
 			m := newQueueModel(t, 0, config.Queue{}, rules)
 			for offset := range int64(10) {
-				m.jobs = append(m.jobs, &job{present: true, Record: record.Record{Offset: offset}})
+				m.jobs = append(m.jobs, &job{present: true, Offset: offset})
 			}
 			m.scan(10, delivery.Relaxed)
 			m.take("idle", 0)
@@ -52,7 +51,7 @@ func TestOvertime_LeavesRoomInAFullIndex(t *testing.T) {
 	rules := delivery.Rules{LockMs: 100, DeliveryLimit: 5, Window: held}
 	m := newQueueModel(t, 0, config.Queue{}, rules)
 	for offset := range int64(held + 1) {
-		m.jobs = append(m.jobs, &job{present: true, Record: record.Record{Offset: offset}})
+		m.jobs = append(m.jobs, &job{present: true, Offset: offset})
 	}
 	m.scan(held, delivery.Full)
 	m.take("idle", 0)

@@ -289,7 +289,7 @@ func (m *queueModel) expire() {
 }
 
 func acks(first int64, kinds ...int8) []delivery.Ack {
-	return []delivery.Ack{{Range: delivery.Range{First: first, Last: first + int64(len(kinds)) - 1}, Types: kinds}}
+	return []delivery.Ack{{First: first, Last: first + int64(len(kinds)) - 1, Types: kinds}}
 }
 
 func (m *queueModel) answer(member string, first int64, kinds ...int8) error {
@@ -428,7 +428,7 @@ func TestQueue_ExpiryKeepsDeadLetters(t *testing.T) {
 		features := config.Queue{KeyOrder: true, TTLMs: 1000, DropExpired: true}
 		m := newQueueModel(t, 0, features, delivery.Rules{LockMs: 100, DeliveryLimit: 1, Window: 20, DeadLetters: true})
 		for offset := range int64(4) {
-			m.jobs = append(m.jobs, &job{Record: record.Record{Offset: offset, Key: []byte("k")}, present: true})
+			m.jobs = append(m.jobs, &job{Offset: offset, Key: []byte("k"), present: true})
 		}
 		var letters []int64
 		settle := func(passedMs int64) {

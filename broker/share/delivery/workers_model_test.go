@@ -8,7 +8,6 @@ import (
 	"sluice/broker/config"
 	"sluice/broker/share/delivery"
 	"sluice/broker/share/ordertest"
-	"sluice/protocol/record"
 )
 
 // worker is a client that polls many jobs, runs them in turn whether or not their locks have expired,
@@ -47,7 +46,7 @@ func newWorkersModel(t *testing.T, seed uint64, rules delivery.Rules, maxKeys, r
 	m := &workersModel{queueModel: newQueueModel(t, seed, config.Queue{KeyOrder: true}, rules), holdMs: map[int64]int64{}}
 	keys := 1 + m.rng.Int64N(maxKeys)
 	for offset := range rounds * keys {
-		m.jobs = append(m.jobs, &job{Record: record.Record{Offset: offset, Key: fmt.Append(nil, offset%keys)}, present: true})
+		m.jobs = append(m.jobs, &job{Offset: offset, Key: fmt.Append(nil, offset%keys), present: true})
 	}
 	m.scan(rounds*keys, delivery.Relaxed)
 	for i := range 1 + m.rng.IntN(4) {

@@ -44,7 +44,7 @@ type position struct{ offsetDelta, from, to int32 }
 
 // Open decompresses a batch and locates its records. The result shares no memory with b.
 func Open(b record.Batch) (s *Source, err error) {
-	s = &Source{Range: delivery.Range{First: b.BaseOffset(), Last: b.LastOffset()}, header: slices.Clone(b[:record.HeaderBytes])}
+	s = &Source{First: b.BaseOffset(), Last: b.LastOffset(), header: slices.Clone(b[:record.HeaderBytes])}
 	if payload := b[record.HeaderBytes:]; b.Codec() == compress.None || len(payload) == 0 {
 		s.plain = slices.Clone(payload)
 	} else {

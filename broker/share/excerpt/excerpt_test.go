@@ -26,7 +26,7 @@ func compacted(t testing.TB, codec compress.Codec, valueBytes int) record.Batch 
 }
 
 func grants() []delivery.Grant {
-	return []delivery.Grant{{Range: delivery.Range{First: 9, Last: 14}, Deliveries: 1}, {Range: delivery.Range{First: 18, Last: 20}, Deliveries: 2}}
+	return []delivery.Grant{{First: 9, Last: 14, Deliveries: 1}, {First: 18, Last: 20, Deliveries: 2}}
 }
 
 func TestWriter(t *testing.T) {

@@ -148,7 +148,7 @@ func requestsOf(c *group.ShareChange) (requests []sharestate.Request) {
 			if !ok {
 				offset = sharestate.Unset
 			}
-			requests = append(requests, sharestate.Request{Op: op, Key: key, State: sharestate.State{StateEpoch: c.StateEpoch, StartOffset: offset}})
+			requests = append(requests, sharestate.Request{Op: op, Key: key, StateEpoch: c.StateEpoch, StartOffset: offset})
 		}
 	}
 	return requests

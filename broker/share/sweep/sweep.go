@@ -174,7 +174,7 @@ func ledPartitions(image *metadata.Image, self metadata.BrokerID, readers []grou
 		copied := share.IsCopy(image, name)
 		for index := range t.Partitions {
 			if p := &t.Partitions[index]; p.Leader == self {
-				all = append(all, led{Key: topicpartition.Key{TopicID: t.ID, Index: int32(index)}, Partition: p, name: name, readers: readers, copied: copied})
+				all = append(all, led{TopicID: t.ID, Index: int32(index), Partition: p, name: name, readers: readers, copied: copied})
 			}
 		}
 	}

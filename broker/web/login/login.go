@@ -162,7 +162,7 @@ func (c *Checker) checkCertificate(r *http.Request) (Login, error) {
 	certificate := r.TLS.VerifiedChains[0][0]
 	return c.check(r, byCertificate, func(a *authn.Authenticator) (authn.Login, error) {
 		user, err := a.CertificateUser(c.options.Listener.Name, certificate)
-		return authn.Login{Identity: authn.Identity{User: user}}, err
+		return authn.Login{User: user}, err
 	})
 }
 

@@ -2,6 +2,7 @@ package btree
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -32,9 +33,7 @@ func TestTree_VersionsAreImmutable(t *testing.T) {
 				delete(model, key)
 			case 3:
 				copied := map[int]int{}
-				for k, v := range model {
-					copied[k] = v
-				}
+				maps.Copy(copied, model)
 				versions = append(versions, version{now, copied})
 				e = new(Edit)
 			default:

@@ -20,7 +20,7 @@ import (
 func page(t testing.TB, log string, from, stable int64) Page {
 	p := Page{Aborted: map[record.ProducerID][]int64{}, LastStableOffset: stable, HighWatermark: stable}
 	first := int64(-1)
-	for _, word := range strings.Fields(log) {
+	for word := range strings.FieldsSeq(log) {
 		number, text, _ := strings.Cut(word, ":")
 		offset, _ := strconv.ParseInt(number, 10, 64)
 		o, r := record.Unattributed(), record.Record{Value: []byte("v")}

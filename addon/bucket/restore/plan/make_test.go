@@ -47,7 +47,7 @@ func viewOf(t *testing.T, d *datadriven.TestData) View {
 	d.MaybeScanArgs(t, "unregistered", &v.Unregistered)
 	retention := "-1"
 	d.MaybeScanArgs(t, "old-retention", &retention)
-	v.Store = &backup.Survey{Query: backup.Query{Selection: v.Request.Selection}, State: &backup.State{Defaults: map[string]string{"retention.ms": retention}}}
+	v.Store = &backup.Survey{Selection: v.Request.Selection, State: &backup.State{Defaults: map[string]string{"retention.ms": retention}}}
 	if !d.HasArg("no-state") {
 		v.Store.Source = &backup.Entry{Key: "KEY"}
 	}

@@ -36,22 +36,22 @@ func TestReportUndonePurges(t *testing.T) {
 		"a state before the last upload":   {stateStart: 5, stateEnd: backup.LogEnd{Offset: 5, LeaderEpoch: 1}},
 		"a state with a copy":              {stateEnd: cut, copied: true},
 	} {
-		topic := &backup.Recoverable{Topic: backup.Topic{Name: "t", StartOffsets: map[int32]int64{0: test.stateStart}}}
+		topic := &backup.Recoverable{Name: "t", StartOffsets: map[int32]int64{0: test.stateStart}}
 		h := &backup.Head{Topic: topic}
 		h.StartOffset, h.EndOffset = max(2, test.stateStart), 10
 		if !test.copied {
 			h.Epochs = []catalog.Epoch{{Epoch: 1, StartOffset: 2}}
 		}
 		topic.Heads = map[int32]*backup.Head{0: h}
-		p := Plan{Report: backup.NewReport(), Intact: map[*backup.Head]bool{h: test.intact}}
-		p.Store = &backup.Survey{State: &backup.State{Ends: map[uuid.UUID][]backup.LogEnd{topic.ID: {test.stateEnd, cut}}}}
+		p := Plan{Report: backup.NewReport(), Intact: map[*backup.Head]bool{h: test.intact},
+			Store: &backup.Survey{State: &backup.State{Ends: map[uuid.UUID][]backup.LogEnd{topic.ID: {test.stateEnd, cut}}}}}
 		if test.log != nil {
 			relation := logplan.Behind
 			if test.log.EndOffset == h.EndOffset {
 				relation = logplan.Holds
 			}
 			p.live = map[uuid.UUID]backup.Topic{topic.ID: topic.Topic}
-			p.Partitions = map[uuid.UUID][]Partition{topic.ID: {{Head: h, Finding: logplan.Finding{Relation: relation, Best: logplan.Replica{Log: test.log}}}}}
+			p.Partitions = map[uuid.UUID][]Partition{topic.ID: {{Head: h, Relation: relation, Best: logplan.Replica{Log: test.log}}}}
 		}
 		p.reportUndonePurges(topic)
 		notes := strings.Join(p.Report.Notes, "\n")

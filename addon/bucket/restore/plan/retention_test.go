@@ -27,11 +27,11 @@ func TestKeepRetention_BuiltIn(t *testing.T) {
 		"the topic has its own":           {true, week, day, week},
 		"the old brokers had set a week":  {false, nil, day, week},
 	} {
-		topic := &backup.Recoverable{Topic: backup.Topic{Name: "t", Configs: test.own}}
-		p := &Plan{View: View{
+		topic := &backup.Recoverable{Name: "t", Configs: test.own}
+		p := &Plan{
 			Live: &backup.State{}, Defaults: func([]logrecord.ClusterRecord) configs { return test.defaults },
-			Store: &backup.Survey{State: &backup.State{Defaults: week, BuiltInRetention: test.wasBuiltIn}, Topics: []*backup.Recoverable{topic}},
-		}, Report: &backup.Report{}}
+			Store: &backup.Survey{State: &backup.State{Defaults: week, BuiltInRetention: test.wasBuiltIn}, Topics: []*backup.Recoverable{topic}}, Report: &backup.Report{},
+		}
 		if p.keepRetention(); !maps.Equal(topic.Configs, test.want) {
 			t.Errorf("%s: got %v, want %v", name, topic.Configs, test.want)
 		}
@@ -41,10 +41,10 @@ func TestKeepRetention_BuiltIn(t *testing.T) {
 func TestKeepRetention_StillSparesTheJobsOfAQueue(t *testing.T) {
 	state := &backup.State{Defaults: map[string]string{"retention.ms": "5", "retention.bytes": "9"}}
 	queue, other := &backup.Recoverable{Name: "q", Queued: true}, &backup.Recoverable{Name: "other"}
-	p := &Plan{View: View{
+	p := &Plan{
 		Live: &backup.State{}, Defaults: func([]logrecord.ClusterRecord) map[string]string { return map[string]string{"retention.ms": "7"} },
-		Store: &backup.Survey{State: state, Topics: []*backup.Recoverable{queue, other}},
-	}, Report: &backup.Report{}}
+		Store: &backup.Survey{State: state, Topics: []*backup.Recoverable{queue, other}}, Report: &backup.Report{},
+	}
 	p.keepRetention()
 	if got, want := fmt.Sprint(queue.Configs, other.Configs), "map[retention.bytes:-1 retention.ms:5 sluice.retention.waits.for.queues:true] map[retention.bytes:9 retention.ms:5]"; got != want {
 		t.Errorf("got %s, want %s", got, want)
@@ -74,10 +74,10 @@ func TestRepair_AdoptsNoConfigThatDeletesRecords(t *testing.T) {
 		{"max.message.bytes", "9", "1", true},
 	} {
 		defaults := map[string]string{"retention.ms": "100", "retention.bytes": "-1", "cleanup.policy": "delete"}
-		p := &Plan{View: View{
+		p := &Plan{
 			Live:     &backup.State{Topics: []backup.Topic{{Name: "t", Configs: map[string]string{test.key: test.live}}}},
-			Defaults: func([]logrecord.ClusterRecord) map[string]string { return defaults },
-		}, Report: &backup.Report{}}
+			Defaults: func([]logrecord.ClusterRecord) map[string]string { return defaults }, Report: &backup.Report{},
+		}
 		change := TopicChange{Name: "t", Configs: map[string]*string{test.key: nil}}
 		if test.stored != "" {
 			change.Configs[test.key] = &test.stored
@@ -92,12 +92,12 @@ func TestRepair_AdoptsNoConfigThatDeletesRecords(t *testing.T) {
 func TestRepair_AdoptsNoShorterRetentionOfTheBrokers(t *testing.T) {
 	for value, adopted := range map[string]bool{"99": false, "101": true} {
 		record := &logrecord.ConfigRecord{ResourceType: int8(metadata.BrokerResource), Name: "log.retention.ms", Value: &value}
-		p := &Plan{View: View{Age: Behind, Defaults: func(records []logrecord.ClusterRecord) map[string]string {
+		p := &Plan{Age: Behind, Defaults: func(records []logrecord.ClusterRecord) map[string]string {
 			if len(records) == 0 {
 				return map[string]string{"retention.ms": "100"}
 			}
 			return map[string]string{"retention.ms": value}
-		}}, Report: &backup.Report{}}
+		}, Report: &backup.Report{}}
 		kept, defaults := p.withoutShorterDefaults([][]byte{logrecord.AppendCluster(nil, record, record.MaxVersion())})
 		if (len(kept) > 0) != adopted || (defaults["retention.ms"] == value) != adopted || (len(p.Report.Notes) == 0) != adopted {
 			t.Errorf("%s: %d records, the defaults %v and the notes %q", value, len(kept), defaults, p.Report.Notes)

@@ -9,7 +9,7 @@ import (
 )
 
 func TestCloneWatch(t *testing.T) {
-	claim := term.Claim{Term: term.Term{ID: term.ID{Number: 5}, HeartbeatMs: 10_000}}
+	claim := term.Claim{Number: 5, HeartbeatMs: 10_000}
 	for name, test := range map[string]struct {
 		key   string
 		beats int

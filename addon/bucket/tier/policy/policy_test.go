@@ -24,10 +24,10 @@ func copyOf(start, end int64, state catalog.State) *catalog.Segment {
 // viewOf is a log with local segments at 20, 30 and 40, which ends at 45.
 func viewOf(t *testing.T, copies ...*catalog.Segment) *View {
 	v := &View{
-		Moment:  Moment{NowMs: 1000, MetadataOffset: 5, TimeoutMs: 1000, IntervalMs: 10},
-		Log:     partlog.Config{Tiered: true, Delete: true, RetentionMs: -1, RetentionBytes: -1, LocalRetentionMs: -1, LocalRetentionBytes: -1},
-		Lineage: catalog.Lineage{Remote: &catalog.Partition{}, History: []catalog.Epoch{{}}, LogEndOffset: 45},
-		AgedMs:  func(int64) int64 { return 0 }, LocalLogStartOffset: 20, HighWatermark: 45, LastStableOffset: 45,
+		NowMs: 1000, MetadataOffset: 5, TimeoutMs: 1000, IntervalMs: 10,
+		Log:    partlog.Config{Tiered: true, Delete: true, RetentionMs: -1, RetentionBytes: -1, LocalRetentionMs: -1, LocalRetentionBytes: -1},
+		Remote: &catalog.Partition{}, History: []catalog.Epoch{{}}, LogEndOffset: 45,
+		AgedMs: func(int64) int64 { return 0 }, LocalLogStartOffset: 20, HighWatermark: 45, LastStableOffset: 45,
 	}
 	var c catalog.Catalog
 	for i, s := range copies {

@@ -100,7 +100,7 @@ func newHistory(t *testing.T, segments, blocksEach, blockBytes, cacheBytes int64
 		start := i * blocksEach
 		u, err := layout.Prepare(t.Context(), layout.Source{
 			Batches: repeated{batch, start}, Bytes: blocksEach * int64(len(batch)), StartOffset: start, EndOffset: start + blocksEach,
-			State: layout.State{History: []catalog.Epoch{{}}},
+			History: []catalog.Epoch{{}},
 		})
 		check(t, err)
 		u.Segment.Topic = "t"

@@ -29,8 +29,7 @@ func NewTagEditor(text string) (*TagEditor, error) {
 
 // AddObject adds the site of an object in the tree. Its result is that of schema.Sites.Add.
 func (e *TagEditor) AddObject(object *Value, entity, alias schema.Entity) bool {
-	site := schema.Site{Alias: alias, Set: func(tags []string) { e.changed[object] = tags }}
-	site.Entity = entity
+	site := schema.Site{Entity: entity, Alias: alias, Set: func(tags []string) { e.changed[object] = tags }}
 	if tags := object.Get(tagsKey); tags.Is(Array) {
 		for _, tag := range tags.Items {
 			site.Tags = append(site.Tags, tag.Text)

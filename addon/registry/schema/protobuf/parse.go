@@ -70,7 +70,7 @@ func (c *compiler) descriptorText(path string, data []byte) (string, error) {
 	}
 	decoder.Resolver = dynamicpb.NewTypes(c.registry)
 	if len(file.GetExtension()) > 0 {
-		file.Name = proto.String(rootPath)
+		file.Name = new(rootPath)
 		if own, err := protodesc.NewFile(file, c.registry); err == nil {
 			decoder.Resolver = typesOf(own)
 		}

@@ -60,8 +60,7 @@ func (w siteWalk) visit(messages []*descriptorpb.DescriptorProto, scope string) 
 }
 
 func (w siteWalk) add(declared optionsMessage, name string, entity, alias schema.Entity) {
-	site := schema.Site{Alias: alias}
-	site.Entity = entity
+	site := schema.Site{Entity: entity, Alias: alias}
 	others, meta := cutMeta(w.p.options(declared), name)
 	tags, rest := split(meta, func(o option) bool { return o.name == "tags" })
 	for _, o := range tags {

@@ -91,17 +91,17 @@ func writeCommand(out io.Writer, cmd *cobra.Command, common *pflag.FlagSet) {
 			own.AddFlag(f)
 		}
 	}
-	text := cmd.UseLine()
+	parts := []string{cmd.UseLine()}
 	for _, part := range []string{cmp.Or(cmd.Long, cmd.Short), cmd.Example, output.FlagUsages(own, referenceColumns)} {
 		if part != "" {
-			text += "\n\n" + strings.TrimRight(part, "\n")
+			parts = append(parts, strings.TrimRight(part, "\n"))
 		}
 	}
 	heading := "##"
 	if cmd.Parent().HasParent() {
 		heading = "###"
 	}
-	fmt.Fprintf(out, "\n%s %s\n\n```text\n%s\n```\n", heading, cmd.CommandPath(), text)
+	fmt.Fprintf(out, "\n%s %s\n\n```text\n%s\n```\n", heading, cmd.CommandPath(), strings.Join(parts, "\n\n"))
 	if len(shared) > 0 {
 		slices.Sort(shared)
 		fmt.Fprintf(out, "\n[Common flags](#common-flags): %s.\n", strings.Join(slices.Compact(shared), ", "))

@@ -57,7 +57,7 @@ func (m *mover) throttleMoves(ctx context.Context, moves []balance.Move) error {
 	var transfers []reassign.Move
 	for _, move := range moves {
 		if move.Transfer != nil {
-			transfers = append(transfers, reassign.Move{Replica: reassign.Replica{Broker: move.Transfer.Broker}})
+			transfers = append(transfers, reassign.Move{Broker: move.Transfer.Broker})
 		} else if len(move.Added()) > 0 {
 			copies = append(copies, move.Placement)
 		}

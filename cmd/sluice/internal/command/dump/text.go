@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"sluice/storage/checkpoint"
 )
@@ -131,13 +132,11 @@ func (p *printer) quorumState() error {
 	text := fmt.Sprintf("quorum version=%d leaderId=%d leaderEpoch=%d votedId=%d", *state.Version, state.LeaderID, *state.LeaderEpoch, state.VotedID)
 	switch *state.Version {
 	case 0:
-		text += " currentVoters="
-		for i, v := range state.CurrentVoters {
-			if i > 0 {
-				text += ","
-			}
-			text += strconv.Itoa(int(v.VoterID))
+		var ids []string
+		for _, v := range state.CurrentVoters {
+			ids = append(ids, strconv.Itoa(int(v.VoterID)))
 		}
+		text += " currentVoters=" + strings.Join(ids, ",")
 	case 1:
 		text += " votedDirectoryId=" + state.VotedDirectoryID
 	default:

@@ -53,7 +53,7 @@ The header ` + queue.DelayHeader + ` delays a single record. To change a queue l
 			case notQueue != nil:
 				return created{}, err
 			case *ifNotExists:
-				return created{Created: queue.Created{Name: name, Topic: strings.Join(d.Topics, ","), DeadLetterTopic: d.DeadLetterTopic}}, nil
+				return created{Name: name, Topic: strings.Join(d.Topics, ","), DeadLetterTopic: d.DeadLetterTopic}, nil
 			}
 			return created{}, fmt.Errorf("queue %s already exists; `sluice config set group %s` changes it", name, shell.Operand(name))
 		},

@@ -174,9 +174,10 @@ func (p *Plan) closeLastSegment(s *segmentFile, next int64) {
 	if n := len(s.ranges); n > 0 && s.ranges[n-1].EndOffset == batchscan.UnknownEnd {
 		s.ranges[n-1].EndOffset = s.end
 	} else if next < s.end {
-		s.ranges = append(s.ranges, Range{File: p.path(s.base, segment.LogSuffix), Damage: batchscan.Damage{
+		s.ranges = append(s.ranges, Range{
+			File:     p.path(s.base, segment.LogSuffix),
 			Position: s.size, EndPosition: s.size, FirstOffset: next, EndOffset: s.end, Reason: "log ends before its recovery point",
-		}})
+		})
 	}
 }
 

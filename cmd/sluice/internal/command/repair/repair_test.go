@@ -38,7 +38,7 @@ type history struct {
 
 // newHistory interleaves plain records with the transactions of two producers.
 func newHistory(t *testing.T, random *rand.Rand) *history {
-	h := &history{t: t, Log: Log{FS: vfs.NewMem(), Dir: "/t-0"}}
+	h := &history{t: t, FS: vfs.NewMem(), Dir: "/t-0"}
 	config := partlog.DefaultConfig()
 	config.SegmentBytes = 600
 	log, err := partlog.Open(partlog.Options{FS: h.FS, Dir: h.Dir, Config: config})

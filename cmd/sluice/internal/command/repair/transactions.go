@@ -75,7 +75,7 @@ func (t *tracker) batch(b record.Batch) error {
 	if open := t.open[id]; open != nil {
 		first = open.FirstOffset
 	}
-	t.open[id] = &openTransaction{Transaction: Transaction{ProducerID: id, FirstOffset: first, LastOffset: b.LastOffset()}}
+	t.open[id] = &openTransaction{ProducerID: id, FirstOffset: first, LastOffset: b.LastOffset()}
 	return nil
 }
 

@@ -31,7 +31,7 @@ type runFlags struct {
 }
 
 func NewRunCommand() *cobra.Command {
-	f := runFlags{serveFlags: serveFlags{fixture: true}}
+	f := runFlags{fixture: true}
 	cmd := &cobra.Command{
 		Use:   "run [flags] -- COMMAND [ARGUMENT...]",
 		Short: "Run a command, such as a test suite, with a broker of its own",
