@@ -19,6 +19,9 @@ import (
 	"sluice/cmd/sluice/internal/cli/adminport"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/command/schema"
+	"sluice/cmd/sluice/internal/command/serve"
+	"sluice/cmd/sluice/internal/standin/kafkatool"
+	"sluice/cmd/sluice/internal/standin/redpanda"
 )
 
 func TestPairing_RefusesAnotherClustersRegistry(t *testing.T) {
@@ -72,7 +75,7 @@ func TestCommands_UseAnAdvertisedAddressOfTheSameBroker(t *testing.T) {
 	toBroker := kgo.Dialer(func(ctx context.Context, network, _ string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, network, b.Address())
 	})
-	if forward.LeadsElsewhere(t.Context(), time.Minute, "127.0.0.1:1", "localhost:"+port, toBroker) {
+	if forward.Elsewhere(t.Context(), time.Minute, "127.0.0.1:1", []string{"localhost:" + port}, toBroker) != "" {
 		t.Error("the broker counts as another one")
 	}
 }
@@ -98,6 +101,14 @@ func expectMisrouted(t *testing.T, clusterID string) {
 		if _, err := c.Admin.DeleteTopic(t.Context(), "orders"); !strings.Contains(fmt.Sprint(c.Explain(err)), "another cluster") {
 			t.Error(c.Explain(err))
 		}
+	}
+	var complaint strings.Builder
+	toolCode, _ := kafkatool.Run(t.Context(), []string{"kafka-topics", "--bootstrap-server", second.Address(), "--delete", "--topic", "orders"},
+		kafkatool.Process{Out: io.Discard, Err: &complaint})
+	rpkCode, _ := redpanda.RunRPK(t.Context(), []string{"rpk", "topic", "delete", "orders", "--brokers", second.Address()},
+		redpanda.Process{Out: io.Discard, Err: &complaint, Getenv: func(string) string { return "" }, Local: serve.ReadRedpandaAddresses})
+	if toolCode == 0 || rpkCode == 0 || strings.Count(complaint.String(), "another cluster") != 2 {
+		t.Errorf("kafka-topics exits with %d, and rpk with %d: %s", toolCode, rpkCode, &complaint)
 	}
 	for _, command := range []string{"topic delete orders", "produce orders tea", "consume orders --until-end", "doctor"} {
 		t.Run(command, func(t *testing.T) {

@@ -103,8 +103,8 @@ func rejectEmpty(cmd *cobra.Command, name string) error {
 // CheckDefaults refuses if the default bootstrap server and the default admin port belong to
 // different brokers, because the user could mean either.
 func (f *Flags) CheckDefaults(ctx context.Context, target connect.Target, admin string) error {
-	facts, _ := target.DescribeSeed(ctx, f.Timeout) // no broker, no conflict
-	id := report.InstanceID.In(facts)
+	seed, _ := target.DescribeSeed(ctx, f.Timeout) // no broker, no conflict
+	id := report.InstanceID.In(seed.Facts)
 	if id == "" {
 		return nil
 	}
@@ -117,14 +117,14 @@ func (f *Flags) CheckDefaults(ctx context.Context, target connect.Target, admin 
 // Of returns a client of the verified admin port of the broker at seed.
 func (f *Flags) Of(ctx context.Context, target connect.Target, seed string) (*Client, error) {
 	target.Seeds = []string{seed}
-	facts, err := target.DescribeSeed(ctx, f.Timeout)
+	described, err := target.DescribeSeed(ctx, f.Timeout)
 	if exit.Code(err) == exit.Unreachable {
 		return nil, fmt.Errorf("%w; to reach a stopped node, use --admin HOST:PORT alone", err)
 	}
 	if err != nil {
 		return nil, err
 	}
-	id, reported := report.InstanceID.In(facts), report.AdminAddress.In(facts)
+	id, reported := report.InstanceID.In(described.Facts), report.AdminAddress.In(described.Facts)
 	if id == "" {
 		return nil, fmt.Errorf("%s does not report an admin port: it is not Sluice, or denies DescribeConfigs; use --admin HOST:PORT alone", seed)
 	}

@@ -115,7 +115,7 @@ func (t Target) open(ctx context.Context, timeout time.Duration, options ...kgo.
 		c.Close()
 		return nil, c.Explain(err)
 	}
-	if err := c.checkAdvertised(bounded); err != nil {
+	if err := c.CheckAdvertised(bounded); err != nil {
 		c.Close()
 		return nil, err
 	}

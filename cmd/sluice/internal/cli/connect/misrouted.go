@@ -63,18 +63,23 @@ func (c *Client) explainMisrouted(err error) error {
 	return c.misrouted(c.Target.Seeds[0], address)
 }
 
-// checkAdvertised keeps a command from changing another cluster that has the same IDs.
-func (c *Client) checkAdvertised(ctx context.Context) error {
-	if len(c.DiscoveredBrokers()) != 1 || len(c.SeedBrokers()) != 1 {
+// CheckAdvertised keeps a command from changing another cluster that has the same IDs. It follows the
+// first response. login has the options for a login that the target lacks.
+func (c *Client) CheckAdvertised(ctx context.Context, login ...kgo.Opt) error {
+	if len(c.SeedBrokers()) != 1 {
 		return nil
 	}
 	cluster, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(ctx, c.SeedBrokers()[0])
-	if err != nil || len(cluster.Brokers) != 1 {
+	if err != nil {
 		return nil //nolint:nilerr // the command's own requests report a broker that fails
 	}
-	seed, advertised := c.dialled.lastReached(), net.JoinHostPort(cluster.Brokers[0].Host, strconv.Itoa(int(cluster.Brokers[0].Port)))
-	if c.Target.LeadsElsewhere(ctx, c.timeout, seed, advertised) {
-		return c.misrouted(seed, advertised)
+	var advertised []string
+	for _, b := range cluster.Brokers {
+		advertised = append(advertised, addressOf(b))
+	}
+	seed := c.dialled.lastReached()
+	if address := c.Target.Elsewhere(ctx, c.timeout, seed, advertised, login...); address != "" {
+		return c.misrouted(seed, address)
 	}
 	return nil
 }

@@ -110,12 +110,17 @@ func (p *prober) examine(ctx context.Context) *report {
 			r.ClockAheadMs = new(a.clockAhead.Milliseconds())
 		}
 		r.Brokers = make([]*endpoint, len(a.brokers))
+		advertised := make([]string, len(a.brokers))
 		runConcurrently(len(a.brokers), func(i int) {
 			b := a.brokers[i]
-			r.Brokers[i] = p.probe(ctx, net.JoinHostPort(b.host, fmt.Sprint(b.port)), b.id)
+			advertised[i] = net.JoinHostPort(b.host, fmt.Sprint(b.port))
+			r.Brokers[i] = p.probe(ctx, advertised[i], b.id)
 		})
-		if len(r.Brokers) == 1 && r.Brokers[0].answer != nil {
-			r.Brokers[0].elsewhere = p.target.LeadsElsewhere(ctx, p.step, r.Asked.Address, r.Brokers[0].Address, p.clientOptions...)
+		if slices.ContainsFunc(r.Brokers, func(b *endpoint) bool { return b.answer != nil }) { // or it would wait for them again
+			elsewhere := p.target.Elsewhere(ctx, p.step, r.Asked.Address, advertised, p.clientOptions...)
+			for _, b := range r.Brokers {
+				b.elsewhere = b.Address == elsewhere
+			}
 		}
 		r.Unprivileged = slices.ContainsFunc(r.Brokers, func(b *endpoint) bool {
 			return b.answer != nil && errors.Is(b.answer.brokerErr, kerr.ClusterAuthorizationFailed)

@@ -64,7 +64,7 @@ type endpoint struct {
 
 	unconnected []string // the unreachable IPs
 	login       *loginFailure
-	elsewhere   bool    // connect.Target.LeadsElsewhere
+	elsewhere   bool    // connect.Target.Elsewhere
 	answer      *answer // nil if the probe failed
 }
 

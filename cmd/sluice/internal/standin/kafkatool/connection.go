@@ -41,6 +41,7 @@ type connection struct {
 	servers, controllers, file string
 	overrides                  []string
 	timeout                    time.Duration // unless default.api.timeout.ms is set
+	secure                     []kgo.Opt     // the login that the properties ask for; set by configure
 }
 
 // connectionFlags defines the flags, with the given one-letter forms if those are not empty.
@@ -141,6 +142,10 @@ func (c *connection) open(ctx context.Context, s settings, options ...kgo.Opt) (
 		client.Close()
 		return nil, client.Explain(err)
 	}
+	if err := client.CheckAdvertised(ctx, c.secure...); err != nil {
+		client.Close()
+		return nil, err
+	}
 	return client, nil
 }
 
@@ -181,7 +186,7 @@ func (c *connection) configure(s settings, target *connect.Target, options ...kg
 	if err := cmp.Or(timeoutErr, securityErr); err != nil {
 		return nil, err
 	}
-	c.timeout = milliseconds(timeoutMs)
+	c.timeout, c.secure = milliseconds(timeoutMs), secure
 	options = append(slices.Concat(options, secure), kgo.ClientID(s.take("client.id", "sluice")))
 	// The other properties tune the Java client, or belong to an application that shares the file.
 	maps.DeleteFunc(s, func(key, _ string) bool { return !isUnknownSecurityProperty(key) })

@@ -175,6 +175,10 @@ func (in *invocation) connect(ctx context.Context, c connection, options ...kgo.
 		defer client.Close()
 		return nil, client.Explain(err)
 	}
+	if err := client.CheckAdvertised(ctx); err != nil {
+		client.Close()
+		return nil, err
+	}
 	return client, nil
 }
 
