@@ -26,7 +26,7 @@ func TestInstallWriters(t *testing.T) {
 func installWriters(t *testing.T) [][]string {
 	t.Helper()
 	classpath := sluicetest.InstallJava(t, "java/pom.xml", "java/out/4.4.0", "java/Writer.java")
-	return [][]string{sluicetest.Java(classpath, "Writer"), {sluicetest.InstallPython(t, "python/out", "confluent-kafka==2.16.2"), "python/writer.py"}}
+	return [][]string{sluicetest.Java(classpath, "Writer"), {sluicetest.InstallPython(t, "python/out", "confluent-kafka==2.17.0"), "python/writer.py"}}
 }
 
 // writeBy runs a writer in another language until ctx ends, or life at the latest. It does as write does, and says on its standard output what becomes of its records.

@@ -32,7 +32,7 @@ const (
 func TestMirror_SwitchOver(t *testing.T) {
 	streams := sluicetest.Java(sluicetest.InstallJava(t, "java/pom.xml", "java/out/4.4.0", "java/CopyAndCount.java"), "CopyAndCount")
 	java := sluicetest.Java(sluicetest.InstallJava(t, "../cluster/java/pom.xml", "../cluster/java/out/4.4.0", "../cluster/java/Reader.java"), "Reader")
-	python := []string{sluicetest.InstallPython(t, "../cluster/python/out", "confluent-kafka==2.16.2"), "../cluster/python/reader.py"}
+	python := []string{sluicetest.InstallPython(t, "../cluster/python/out", "confluent-kafka==2.17.0"), "../cluster/python/reader.py"}
 	small := []string{"offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=3", "log.cleaner.dedupe.buffer.size=4000000"}
 	for _, release := range []string{"4.4.0", "3.9.1"} {
 		t.Run(release, func(t *testing.T) {

@@ -83,7 +83,7 @@ func clients(t *testing.T) []*slot {
 	}
 	newer := sluicetest.InstallJava(t, "java/pom.xml", "java/out/4.4.0", "java/HistoryClient.java")
 	older := sluicetest.InstallJava(t, "java/pom-3.9.1.xml", "java/out/3.9.1", "java/HistoryClient.java")
-	python := sluicetest.InstallPython(t, "python/out", "confluent-kafka==2.16.2")
+	python := sluicetest.InstallPython(t, "python/out", "confluent-kafka==2.17.0")
 	script, err := filepath.Abs("python/history_client.py")
 	if err != nil {
 		t.Fatal(err)

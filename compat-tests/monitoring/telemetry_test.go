@@ -90,7 +90,7 @@ func missingFigures(ctx context.Context, admin string) (missing error) {
 }
 
 func TestTelemetry_RealClientsReachTheConsoleAndACollector(t *testing.T) {
-	python := sluicetest.InstallPython(t, "out/python", "confluent-kafka==2.16.2", "opentelemetry-proto==1.46.2")
+	python := sluicetest.InstallPython(t, "out/python", "confluent-kafka==2.17.0", "opentelemetry-proto==1.46.2")
 	var mu sync.Mutex
 	var forwarded []byte // messages of one type can be joined
 	collector := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {

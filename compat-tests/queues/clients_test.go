@@ -20,7 +20,7 @@ import (
 const (
 	patience       = time.Minute
 	examples       = "../../examples/queue/"
-	confluentKafka = "confluent-kafka==2.16.2"
+	confluentKafka = "confluent-kafka==2.17.0"
 )
 
 // must fails the test if the last of a call's results is an error.

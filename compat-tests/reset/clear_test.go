@@ -36,7 +36,7 @@ func TestClear_RunningClientsGetEachRecordOnce(t *testing.T) {
 	programs := map[string]func(*testing.T) []string{
 		"java-classic": java("classic"), "java-consumer": java("consumer"),
 		"librdkafka": func(t *testing.T) []string {
-			return []string{sluicetest.InstallPython(t, "out/python", "confluent-kafka==2.16.2"), "kept.py"}
+			return []string{sluicetest.InstallPython(t, "out/python", "confluent-kafka==2.17.0"), "kept.py"}
 		},
 		"kafkajs": func(t *testing.T) []string {
 			sluicetest.Install(t, "kafkajs", "../addresses/kafkajs", "sh", "-c", "[ -d node_modules/kafkajs ] || npm install --silent --no-audit --no-fund")
