@@ -95,16 +95,16 @@ func (l *Leader) HoldingQueue() (most *report.Holder) {
 	n := cmp.Or(l.needs.Load(), &Needs{})
 	for id, from := range n.From {
 		t, _ := n.Image.TopicByID(id.TopicID)
-		holder := n.Last[id]
+		holder, moved := n.Last[id], false
 		if l.awaitsQueue(n, t.Name) {
-			holder, from = t.Name, 0
+			holder, from, moved = t.Name, 0, n.Started[t.Name]
 		}
 		replica, err := l.Replicas.Get(t.Name, id.Index)
 		if err != nil || holder == "" || from >= replica.ExpiredTo() {
 			continue
 		}
 		if records := replica.ExpiredTo() - replica.LogStartOffset(); records > cmp.Or(most, &report.Holder{}).Records {
-			most = &report.Holder{Group: holder, Topic: t.Name, Records: records, Copy: IsCopy(n.Image, t.Name)}
+			most = &report.Holder{Group: holder, Topic: t.Name, Records: records, Copy: IsCopy(n.Image, t.Name), Moved: moved}
 		}
 	}
 	return most

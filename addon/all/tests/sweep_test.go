@@ -107,6 +107,28 @@ func TestRetention_TheDoctorNamesAQueueThatHoldsExpiredRecords(t *testing.T) {
 	}
 }
 
+// A purge would drop the jobs in the queue's other topics, and free nothing.
+func TestRetention_TheDoctorAdvisesNoPurgeOfAMovedQueue(t *testing.T) {
+	t.Parallel()
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "t", Partitions: 1})
+		w.Send("t", "job")
+		w.Must(w.Queues.DeleteProgress(w.Context(), "t"))
+		w.CreateTopic("other", 1)
+		w.Send("other", "new")
+		worker := w.Worker("t", "other")
+		w.Take(worker, "new", kgo.AckAccept)
+		worker.Close()
+		w.Pass(time.Minute)
+		w.Must(w.Controls.AdvanceClock(w.Context(), 8*24*time.Hour))
+		w.Equal([]bool{doctorFinds(w, "`sluice config set topic t retention.ms=7d`"), doctorFinds(w, "queue purge")}, "[true false]")
+		w.Set(kmsg.ConfigResourceTypeTopic, "t", "retention.ms", "604800000")
+		w.Pass(time.Minute)
+		w.Must(w.Controls.AdvanceClock(w.Context(), time.Second))
+		wantLogStart(w, "1")
+	})
+}
+
 func TestRetention_TheDoctorsPurgeFreesTheTopic(t *testing.T) {
 	t.Parallel()
 	const month = 30 * 24 * time.Hour

@@ -74,7 +74,11 @@ func checkHoldingQueues(c Cluster, f *findings) {
 			continue
 		}
 		holder, change := "a queue that you may not describe", "run `sluice doctor` as an administrator"
-		if h.Topic != "" {
+		switch {
+		case h.Moved: // a purge would drop the jobs of its other topics, and free nothing
+			holder = fmt.Sprintf("queue %s, which has created topic %s but reads only others", h.Group, h.Topic)
+			change = fmt.Sprintf("if those records are jobs, subscribe a worker to the topic; otherwise run `sluice config set topic %s retention.ms=7d`", shell.Operand(h.Topic))
+		case h.Topic != "":
 			holder = fmt.Sprintf("queue %s, which has unfinished jobs in topic %s", h.Group, h.Topic)
 			change = fmt.Sprintf("if you need those jobs, run its workers; a delayed job stays until it is due, and a TTL ends the wait by itself; "+
 				"otherwise `sluice queue purge %[1]s` drops all its waiting jobs, and `sluice queue delete %[1]s` also removes the queue "+

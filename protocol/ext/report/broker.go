@@ -149,5 +149,6 @@ type Holder struct {
 	Group   string `json:"group,omitempty"`
 	Topic   string `json:"topic,omitempty"`
 	Records int64  `json:"records"`
-	Copy    bool   `json:"copy,omitempty"` // a mirror writes the topic
+	Copy    bool   `json:"copy,omitempty"`  // a mirror writes the topic
+	Moved   bool   `json:"moved,omitempty"` // the queue has created the topic, but reads only others
 }
