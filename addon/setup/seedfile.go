@@ -8,6 +8,8 @@ import (
 	"io"
 	"path/filepath"
 	"strings"
+
+	"sluice/internal/textfile"
 )
 
 // maxSeedItems ends the splitting of a file. One more item than this exceeds maxSeedBytes.
@@ -37,6 +39,9 @@ func splitSeeds(path string, text []byte, ofRecords bool) (items []seedItem, err
 		if err == nil || len(bytes.TrimSpace(first)) == 1 {
 			return items, err
 		}
+	}
+	if _, err := io.Copy(io.Discard, textfile.RefuseOnlyCR(bytes.NewReader(text))); err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	items = nil
 	number := 0

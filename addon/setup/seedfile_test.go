@@ -18,6 +18,7 @@ func TestSplitSeeds(t *testing.T) {
 		{"[1, 2]\n[3]", false, "1:[1, 2] 2:[3]"},
 		{"[1, 2]", false, "f.json has an array on one line"},
 		{"[\r1,\r2\r]", false, "1:1 1:2"},
+		{"{\"a\":1}\r{\"a\":2}\r", false, "f.json: its lines end with CR alone"},
 		{"// exported\n[\n1\n]", false, "f.json has JSON on several lines after other text"},
 		{`[{"value": 1}, {"value": 2}]`, true, `1:{"value":1} 1:{"value":2}`},
 		{"[INFO] started\n\n[WARN] slow", false, "1:[INFO] started 3:[WARN] slow"},

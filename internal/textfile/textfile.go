@@ -13,12 +13,14 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 )
 
 // ErrTooLarge is returned for text that exceeds the caller's limit.
 var ErrTooLarge = errors.New("file too large")
 
-var errNUL = errors.New("contains NUL bytes (binary, or UTF-16 without a byte order mark): save it as UTF-8")
+// ErrNUL is returned for bytes that are not text.
+var ErrNUL = errors.New("contains NUL bytes (binary, or UTF-16 without a byte order mark): save it as UTF-8")
 
 // ReadFile decodes a file of at most limit bytes of text. Its errors name the file.
 func ReadFile(name string, limit int) ([]byte, error) {
@@ -64,7 +66,7 @@ func (b *boundedReader) Read(p []byte) (int, error) {
 	case b.text.N == 0:
 		return 0, fmt.Errorf("%w: the limit is %d bytes", ErrTooLarge, b.limit)
 	case b.hasNUL && errors.Is(err, io.EOF):
-		return n, errNUL
+		return n, ErrNUL
 	}
 	return n, err
 }
@@ -89,9 +91,10 @@ func (r *reader) Read(p []byte) (int, error) {
 		r.in, r.err = decoded(r.in)
 		if r.err == nil {
 			r.nextLine()
-		}
-		if isUnmarkedUTF16(r.line) { // its lines would be cut in the middle of a character
-			r.line, r.err = nil, errNUL
+			next, _ := r.in.Peek(min(1, r.in.Buffered())) // without waiting for the second line
+			if isUnmarkedUTF16(r.line, next) {            // its lines would be cut in the middle of a character
+				r.line, r.err = nil, ErrNUL
+			}
 		}
 	}
 	if len(r.line) == 0 && r.err == nil {
@@ -115,14 +118,19 @@ func (r *reader) nextLine() {
 	}
 }
 
-// isUnmarkedUTF16 reports whether every second byte of a line is NUL, and no other. Any other line may
-// have NUL bytes on purpose.
-func isUnmarkedUTF16(line []byte) bool {
-	line = bytes.TrimSuffix(line, []byte("\n"))
-	for i := 1; i < len(line); i++ {
-		if (line[i] == 0) == (line[i-1] == 0) {
+// isUnmarkedUTF16 reports whether a first line ends with the two bytes of an LF in UTF-16, or has no end
+// and many NUL bytes. Any other line may have those on purpose, as before a schema ID.
+func isUnmarkedUTF16(line, next []byte) bool {
+	for unit := range slices.Chunk(line, 2) {
+		if string(unit) == "\x00\x00" {
 			return false
 		}
 	}
-	return bytes.Count(line, []byte{0}) >= 2
+	switch {
+	case !bytes.HasSuffix(line, []byte("\n")):
+		return bytes.Count(line, []byte{0}) > max(1, len(line)/3)
+	case len(line)%2 == 0:
+		return line[len(line)-2] == 0
+	}
+	return string(next) == "\x00"
 }

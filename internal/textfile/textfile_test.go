@@ -54,10 +54,15 @@ func TestReadAll_NamesTheCause(t *testing.T) {
 }
 
 func TestNewReader_RefusesUTF16WithoutItsMark(t *testing.T) {
-	for text, refused := range map[string]bool{
-		string(encodeUTF16(binary.LittleEndian, "ab\nc\n")[2:]): true, string(encodeUTF16(binary.BigEndian, "a\r\nb")[2:]): true,
-		"k\x00v\n": false, "key\x00value\x00\n": false, "\x00\x00\n": false,
-	} {
+	cases := map[string]bool{
+		"k\x00v\n": false, "key\x00value\x00\n": false, "\x00\x00\n": false, "a\x00b\x00c\nlonger\x00x\n": false, "k\x00v": false,
+		"a long line\x00with\x00two": false, "\x00\x00\x00\x00\x01{1}\n\x00\x00\x00\x00\x01{2}\n": false, "a\nb\n": false, "ab\nc": false,
+	}
+	for _, text := range []string{"ab\nc\n", "a\r\nb", "Michał\r\nBob", "Michał", "茶\n水\n", "\nab\n", "a\nb\n"} {
+		cases[string(encodeUTF16(binary.LittleEndian, text)[2:])] = true
+		cases[string(encodeUTF16(binary.BigEndian, text)[2:])] = true
+	}
+	for text, refused := range cases {
 		got, err := io.ReadAll(NewReader(strings.NewReader(text)))
 		if refused && (err == nil || len(got) > 0) || !refused && string(got) != text {
 			t.Errorf("%q: got %q and %v", text, got, err)

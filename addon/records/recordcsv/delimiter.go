@@ -57,6 +57,17 @@ func delimitersOf(header string) []rune {
 	return found
 }
 
+// sharedDelimiter returns a delimiter that two cells have equally often, or 0. They can have a comma only
+// because they were quoted.
+func sharedDelimiter(a, b string) rune {
+	for _, d := range delimitersOf(a) {
+		if d != ',' && strings.Count(a, string(d)) == strings.Count(b, string(d)) {
+			return d
+		}
+	}
+	return 0
+}
+
 // readSample returns whole rows, unless a quoted cell is longer than sampleBytes.
 func readSample(r *bufio.Reader) (string, error) {
 	var sample strings.Builder

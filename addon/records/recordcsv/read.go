@@ -56,8 +56,13 @@ type Reader struct {
 	width int
 	// mayBeComment means that the first row looks like a comment. The first record clears it.
 	mayBeComment bool
-	convert      conversion
+	// mayBeTitle counts the rows that can still show a table under a first row of one cell.
+	mayBeTitle int
+	previous   string // the cell of the row before, while that lasts
+	convert    conversion
 }
+
+const titleRows = 10
 
 // A conversion turns the cells of a row into a record. quoted says which of them are written as "".
 type conversion func(cells []string, quoted []bool) (recordjson.Decoded, error)
@@ -87,6 +92,12 @@ func (r *Reader) Read() (d recordjson.Decoded, err error) {
 	r.mayBeComment = false
 	if r.width == 1 && !allBlank(cells[1:]) {
 		return d, fmt.Errorf("line %d has %d cells, but the first row has one: if that is a title, remove it", r.rows.line, len(cells))
+	}
+	if r.mayBeTitle > 0 { // the whole rows of a table would become the cells of one column
+		if delimiter := sharedDelimiter(r.previous, cells[0]); delimiter != 0 {
+			return d, fmt.Errorf("line %d and the row before have cells separated by %q, but the first row has one: if that is a title, remove it; otherwise give --delimiter ,", r.rows.line, delimiter)
+		}
+		r.mayBeTitle, r.previous = r.mayBeTitle-1, cells[0]
 	}
 	if len(cells) < r.width || !allBlank(cells[r.width:]) {
 		return d, fmt.Errorf("line %d has %d cells, but the first row names %d columns", r.rows.line, len(cells), r.width)
@@ -166,6 +177,9 @@ func (r *Reader) chooseForm(names []string) (err error) {
 		return fmt.Errorf("a record has no %q: give --rows records to ignore that column, or --rows objects to write whole rows as JSON", schema.Abbreviate(foreign[0]))
 	case r.options.KeepPartition:
 		return errors.New("the rows are not records, so they have no partition to keep")
+	}
+	if r.rows.guessed {
+		r.mayBeTitle = titleRows
 	}
 	r.convert, err = tableForm(names, r.options, r.rows.quotesNames)
 	return err

@@ -30,6 +30,7 @@ type rows struct {
 
 	width       int  // of the first row, once that is read
 	quotesNames bool // as R does
+	guessed     bool // neither the user nor the first row has named the delimiter
 
 	// encoding/csv does not tell "" from an empty cell, which are an empty string and null to PostgreSQL.
 	source     bytes.Buffer // what csv has read, from the end of the last row on
@@ -52,6 +53,7 @@ func openRows(r io.Reader, given byte) (*rows, error) {
 			if delimiter != 0 {
 				return s, s.begin(line, input, delimiter)
 			}
+			s.guessed = !strings.ContainsAny(line, delimiters)
 			delimiter, read, err := findDelimiter(line, input)
 			if err != nil {
 				return nil, fmt.Errorf("line %d: %w", s.skipped+1, err)

@@ -127,13 +127,13 @@ func (o inputOptions) open(r io.Reader) (source, error) {
 		r = textfile.NewReader(r)
 	}
 	if o.isText() && !o.csv { // CSV may end its rows with CR
-		r = &lineEndCheck{from: r}
+		r = textfile.RefuseOnlyCR(r)
 	}
 	if o.isText() || o.layout == "" {
 		r = &lineHolder{from: r}
 	}
 	if o.csv {
-		return o.openCSV(r), nil
+		return holdFirst(o.openCSV(r)), nil
 	}
 	if o.layout != "" {
 		return o.openLayout(r)
@@ -157,6 +157,8 @@ func (o inputOptions) open(r io.Reader) (source, error) {
 		}
 		if err := lines.Err(); errors.Is(err, bufio.ErrTooLong) || errors.Is(err, errRecordTooLong) {
 			return recordjson.Decoded{}, fmt.Errorf("line %d is longer than %d bytes", number+1, lineBytesMax)
+		} else if errors.Is(err, textfile.ErrOnlyCR) || errors.Is(err, textfile.ErrNUL) {
+			return recordjson.Decoded{}, fmt.Errorf("cannot read the input: %w, or give --raw to write its bytes unchanged", err)
 		} else if err != nil {
 			return recordjson.Decoded{}, fmt.Errorf("cannot read the input: %w", err)
 		}

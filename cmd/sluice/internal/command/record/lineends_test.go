@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+
+	"sluice/internal/textfile"
 )
 
 func TestInput_RefusesLinesThatEndWithCR(t *testing.T) {
@@ -33,7 +35,7 @@ func TestInput_RefusesLinesThatEndWithCR(t *testing.T) {
 					values = append(values, string(r.Record.Value))
 				}
 			}
-			refused := errors.Is(err, errOnlyCR) && len(values) == 0
+			refused := errors.Is(err, textfile.ErrOnlyCR) && len(values) == 0
 			read := errors.Is(err, io.EOF) && fmt.Sprintf("%q", values) == test.want
 			if test.want == "" && !refused || test.want != "" && !read {
 				t.Errorf("%q: %q, %v", test.input, values, err)

@@ -1,4 +1,4 @@
-package record
+package textfile
 
 import (
 	"bytes"
@@ -6,11 +6,14 @@ import (
 	"io"
 )
 
-var errOnlyCR = errors.New("its lines end with CR alone: save it with LF or CRLF, or give --raw if it is one record")
+// ErrOnlyCR is the error of RefuseOnlyCR.
+var ErrOnlyCR = errors.New("its lines end with CR alone: save it with LF or CRLF")
 
-// A lineEndCheck fails at the end of a text that has no LF, but a CR before its last byte. All lines of
+// RefuseOnlyCR fails at the end of a text that has no LF, but a CR before its last byte. All lines of
 // such a file would become one record. They cannot be split instead, because some records, such as
 // HL7 messages, have CR between their parts.
+func RefuseOnlyCR(text io.Reader) io.Reader { return &lineEndCheck{from: text} }
+
 type lineEndCheck struct {
 	from   io.Reader
 	hasLF  bool // in the text so far
@@ -28,7 +31,7 @@ func (c *lineEndCheck) Read(p []byte) (int, error) {
 	c.hasCR = c.hasCR || found
 	c.hasLF = bytes.IndexByte(p[:n], '\n') >= 0
 	if errors.Is(err, io.EOF) && c.goesOn && !c.hasLF {
-		return n, errOnlyCR
+		return n, ErrOnlyCR
 	}
 	return n, err
 }
