@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"sluice/broker/delayed"
@@ -32,7 +31,9 @@ func (n *Node) apply(d *metadata.Delta) {
 	if n.role == nil {
 		return
 	}
-	if brokerChanged || slices.Contains(d.BrokersChanged, n.nodeID()) {
+	// Not after every change of the registration: a controller answers each heartbeat of a broker that has
+	// lost its last directory with another one, and the two would fill the metadata log.
+	if brokerChanged || n.isUnfencedIn(d.Prev) != n.isUnfencedIn(d.Next) {
 		n.registration.HeartbeatNow() // cordoned.log.dirs may have changed, or the broker has been fenced
 	}
 	if len(d.BrokersChanged) > 0 && n.pulses != nil {
@@ -97,4 +98,9 @@ func (n *Node) ForgetDeletedTopics() {
 	if n.role != nil {
 		n.deleted.Clear()
 	}
+}
+
+func (n *Node) isUnfencedIn(image *metadata.Image) bool {
+	b, registered := image.Broker(n.nodeID())
+	return registered && !b.Fenced
 }
