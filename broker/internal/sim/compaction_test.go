@@ -212,10 +212,12 @@ func (w *world) backUp(n *node, p int) {
 	if !w.isWell(n) {
 		return
 	}
-	older := n.filesOf(p)
+	older, restores := n.filesOf(p), n.restores[p]
 	var restore func()
 	restore = func() {
-		if w.calm || !w.flushed || w.replicas < 3 {
+		// After another restore, the journal has segments with the backup's names and other contents. Its
+		// replay would damage those, which a read reports, and which only TestDamage repairs.
+		if w.calm || !w.flushed || w.replicas < 3 || n.restores[p] != restores {
 			return
 		}
 		// The backup must be the only loss that the cluster has to survive.
@@ -242,6 +244,7 @@ func (w *world) backUp(n *node, p int) {
 			n.mustDamage(checkpoint.WriteFile(n.disk.Mem, name, older[name]))
 		}
 		w.reached[reachedBackup] = true
+		n.restores[p]++
 		n.restart(w.between(0, 1500))
 	}
 	w.after(w.between(200, 2000), restore)

@@ -62,7 +62,8 @@ type node struct {
 	stalledMs          int64   // until then it waits for its disk, and only its pulses continue
 	closings           int     // how often it has turned its clients away
 	inFlight           []inFlight
-	wounded            bool // it has lost unflushed data, and the cluster does not know yet
+	restores           map[int]int // from a backup, by partition
+	wounded            bool        // it has lost unflushed data, and the cluster does not know yet
 
 	skipped []skipped // only grows, also across restarts; noteGaps adds to it
 }

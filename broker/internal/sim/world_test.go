@@ -186,7 +186,7 @@ func newWorld(seed uint64, h harm, tracing bool) *world {
 // boot starts the nodes and creates the topic.
 func (w *world) boot() {
 	for id := 1; id <= w.nodeCount(); id++ {
-		n := &node{world: w, id: id}
+		n := &node{world: w, id: id, restores: map[int]int{}}
 		w.nodes = append(w.nodes, n)
 		n.format()
 	}
