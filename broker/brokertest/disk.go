@@ -43,6 +43,7 @@ func NewInRealTime(t *testing.T, disks []*vfs.Mem, voters int) *Separate {
 // ids follow those of s.
 func (s *Separate) Neighbor(disks []*vfs.Mem) *Separate {
 	other := newSeparate(s.T, s.firstID+int32(len(s.runs)), slices.Repeat([]string{Combined}, len(disks)), s.Network, s.links)
+	other.quiescing = s.quiescing // both are in one bubble
 	for i := range other.Configs {
 		other.Configs[i].ClusterID = "c2hvcC1jbHVzdGVyLTAwMg"
 	}

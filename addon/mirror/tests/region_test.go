@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -127,7 +126,7 @@ func (r *region) suffer(l loss, nodes []int32) {
 		}
 	}
 	if l.nodes == 0 {
-		synctest.Wait() // or a broker could write between the two steps
+		r.Quiesce() // or a broker could write between the two steps
 		r.Must(errors.Join(os.RemoveAll(r.bucket.Dir), os.Mkdir(r.bucket.Dir, 0o755)))
 	}
 	r.restored = r.restored || l.nodes == len(nodes)
