@@ -349,7 +349,7 @@ func (s *groupScript) firstMember(admin, a *scriptClient) (member string) {
 	admin.ask("heartbeat of nobody", heartbeatOf(4, s.group(), "x", 1, nil))
 	admin.ask("heartbeat in no group", heartbeatOf(4, "script-none", "x", 1, nil))
 	admin.ask("heartbeat without a group", heartbeatOf(4, "", "x", 1, nil))
-	admin.ask("heartbeat of nobody's instance", heartbeatOf(4, s.group(), member, 1, new("x")))
+	admin.ask("heartbeat with an unknown group instance ID", heartbeatOf(4, s.group(), member, 1, new("x")))
 	return member
 }
 

@@ -31,8 +31,8 @@ func (n *Node) apply(d *metadata.Delta) {
 	if n.role == nil {
 		return
 	}
-	// Not after every change of the registration: a controller answers each heartbeat of a broker that has
-	// lost its last directory with another one, and the two would fill the metadata log.
+	// Each heartbeat of a broker that has lost its last directory makes the controller write a change of its
+	// registration. A heartbeat after every such change would therefore fill the metadata log.
 	if brokerChanged || n.isUnfencedIn(d.Prev) != n.isUnfencedIn(d.Next) {
 		n.registration.HeartbeatNow() // cordoned.log.dirs may have changed, or the broker has been fenced
 	}

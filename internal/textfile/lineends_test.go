@@ -1,0 +1,19 @@
+package textfile
+
+import (
+	"errors"
+	"io"
+	"strings"
+	"testing"
+	"testing/iotest"
+)
+
+func TestRefuseOnlyCR(t *testing.T) {
+	for text, want := range map[string]error{"a\rb": ErrOnlyCR, "a\rb\r": ErrOnlyCR, "a\r": nil, "a\rb\nc\rd": nil, "ab": nil} {
+		for _, from := range []io.Reader{strings.NewReader(text), iotest.OneByteReader(strings.NewReader(text))} {
+			if _, err := io.ReadAll(RefuseOnlyCR(from)); !errors.Is(err, want) {
+				t.Errorf("%q: got %v, want %v", text, err, want)
+			}
+		}
+	}
+}
