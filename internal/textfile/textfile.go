@@ -89,12 +89,9 @@ func (r *reader) Read(p []byte) (int, error) {
 	if !r.begun {
 		r.begun = true
 		r.in, r.err = decoded(r.in)
-		if r.err == nil {
-			r.nextLine()
-			next, _ := r.in.Peek(min(1, r.in.Buffered())) // without waiting for the second line
-			if isUnmarkedUTF16(r.line, next) {            // its lines would be cut in the middle of a character
-				r.line, r.err = nil, ErrNUL
-			}
+		start, _ := r.in.Peek(r.in.Buffered()) // without waiting for more
+		if isUnmarkedUTF16(start) {            // its lines would be cut in the middle of a character
+			r.err = ErrNUL
 		}
 	}
 	if len(r.line) == 0 && r.err == nil {
@@ -118,19 +115,15 @@ func (r *reader) nextLine() {
 	}
 }
 
-// isUnmarkedUTF16 reports whether a first line ends with the two bytes of an LF in UTF-16, or has no end
-// and many NUL bytes. Any other line may have those on purpose, as before a schema ID.
-func isUnmarkedUTF16(line, next []byte) bool {
-	for unit := range slices.Chunk(line, 2) {
+// isUnmarkedUTF16 reports whether a third of the bytes are NUL, or the first line ends with the two bytes
+// of an LF in UTF-16. Other input may have NUL bytes on purpose, as before a schema ID.
+func isUnmarkedUTF16(start []byte) bool {
+	for unit := range slices.Chunk(start, 2) {
 		if string(unit) == "\x00\x00" {
 			return false
 		}
 	}
-	switch {
-	case !bytes.HasSuffix(line, []byte("\n")):
-		return bytes.Count(line, []byte{0}) > max(1, len(line)/3)
-	case len(line)%2 == 0:
-		return line[len(line)-2] == 0
-	}
-	return string(next) == "\x00"
+	lf := bytes.IndexByte(start, '\n')
+	otherHalf := lf ^ 1
+	return bytes.Count(start, []byte{0}) > max(1, len(start)/3) || lf >= 0 && otherHalf < len(start) && start[otherHalf] == 0
 }
