@@ -2,6 +2,7 @@ package recordcsv
 
 import (
 	"encoding/base64"
+	"encoding/csv"
 	"errors"
 	"fmt"
 	"io"
@@ -54,15 +55,19 @@ type Reader struct {
 	rows  *rows
 	first int // the first column that is read
 	width int
-	// mayBeComment means that the first row looks like a comment. The first record clears it.
-	mayBeComment bool
+	// confirmed means that a row has fitted the first one, which is therefore unlikely to be a title.
+	confirmed    bool
+	mayBeComment bool // the first row looks like one
 	// mayBeTitle counts the rows that can still show a table under a first row of one cell.
 	mayBeTitle int
 	previous   string // the cell of the row before, while that lasts
 	convert    conversion
 }
 
-const titleRows = 10
+const (
+	titleRows   = 10
+	titleAdvice = "; if the first row is a title, remove it"
+)
 
 // A conversion turns the cells of a row into a record. quoted says which of them are written as "".
 type conversion func(cells []string, quoted []bool) (recordjson.Decoded, error)
@@ -83,15 +88,21 @@ func (r *Reader) Read() (d recordjson.Decoded, err error) {
 		}
 	}
 	cells, err := r.rows.next()
+	if errors.Is(err, csv.ErrQuote) || errors.Is(err, csv.ErrBareQuote) {
+		return d, r.orTitle(err)
+	}
 	if err != nil {
 		return d, err
 	}
-	if r.mayBeComment && strings.HasPrefix(cells[0], "#") { // this row would be stored before a later one is refused
+	if r.mayBeComment && !r.confirmed && strings.HasPrefix(cells[0], "#") { // this row would be stored before a later one is refused
 		return d, fmt.Errorf("line %d and the first row begin with #: if those are comments, remove them", r.rows.line)
 	}
-	r.mayBeComment = false
 	if r.width == 1 && !allBlank(cells[1:]) {
-		return d, fmt.Errorf("line %d has %d cells, but the first row has one: if that is a title, remove it", r.rows.line, len(cells))
+		err = fmt.Errorf("line %d has %d cells, but the first row has one: if that is a title, remove it", r.rows.line, len(cells))
+		if r.rows.guessed {
+			err = fmt.Errorf("%w; if it names the only column, give --delimiter ';'", err)
+		}
+		return d, err
 	}
 	if r.mayBeTitle > 0 { // the whole rows of a table would become the cells of one column
 		if delimiter := sharedDelimiter(r.previous, cells[0]); delimiter != 0 {
@@ -100,13 +111,22 @@ func (r *Reader) Read() (d recordjson.Decoded, err error) {
 		r.mayBeTitle, r.previous = r.mayBeTitle-1, cells[0]
 	}
 	if len(cells) < r.width || !allBlank(cells[r.width:]) {
-		return d, fmt.Errorf("line %d has %d cells, but the first row names %d columns", r.rows.line, len(cells), r.width)
+		return d, r.orTitle(fmt.Errorf("line %d has %d cells, but the first row names %d columns", r.rows.line, len(cells), r.width))
 	}
+	r.confirmed = true
 	d, err = r.convert(cells[r.first:], r.rows.quoted[r.first:])
 	if err != nil {
 		return d, fmt.Errorf("line %d: %w", r.rows.line, err)
 	}
 	return d, nil
+}
+
+// orTitle adds the other cause that an error of the second row can have: a title gives the wrong delimiter and width.
+func (r *Reader) orTitle(err error) error {
+	if r.confirmed {
+		return err
+	}
+	return fmt.Errorf("%w"+titleAdvice, err)
 }
 
 func (r *Reader) readHeader() (err error) {
@@ -178,7 +198,7 @@ func (r *Reader) chooseForm(names []string) (err error) {
 	case r.options.KeepPartition:
 		return errors.New("the rows are not records, so they have no partition to keep")
 	}
-	if r.rows.guessed {
+	if r.rows.guessed && r.options.KeyColumn == "" { // a row with the key's name is no title
 		r.mayBeTitle = titleRows
 	}
 	r.convert, err = tableForm(names, r.options, r.rows.quotesNames)
