@@ -132,6 +132,12 @@ func TestV30_FullDisk(t *testing.T) {
 	}
 	p.Launch()
 	sluicetest.Eventually(t, 30*time.Second, func(context.Context) error {
+		// The start frees the journal's files, which can be more than a directory needs to take writes.
+		if ready, _ := p.Ready(); ready {
+			if err := fill(rest); !errors.Is(err, syscall.ENOSPC) {
+				t.Fatal(err)
+			}
+		}
 		if _, reason := p.Ready(); !strings.Contains(reason, "is full") {
 			return fmt.Errorf("not ready because: %s", reason)
 		}
