@@ -30,6 +30,7 @@ func scaleConfig(bucket string, more ...string) broker.Config {
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS",
 		"sluice.admin.unrestricted=true", "auto.create.topics.enable=false", "auto.leader.rebalance.enable=false",
 		"group.consumer.session.timeout.ms=" + day, "group.consumer.max.session.timeout.ms=" + day, "transaction.max.timeout.ms=" + day,
+		"sluice.group.disconnect.grace.ms=0", // or the members of crowd, which send no heartbeats, leave with their idle connections
 	}, more...)...)}
 	if bucket != "" {
 		config.TieredStorage = "file://" + bucket
