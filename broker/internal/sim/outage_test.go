@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"sluice/replication/metadata"
 	"sluice/storage/checkpoint"
 	"sluice/storage/vfs"
 )
@@ -98,7 +99,10 @@ func (w *world) cutPower(kind string, victim *node) bool {
 	} else {
 		w.pass(200, 3000)
 	}
-	if kind != allIntact && !w.run(w.nowMs+20_000, inSync) {
+	// A replica that had declined to lead after the last outage can hear only now that it must leave the ELR.
+	t, _ := w.metadata().Topic(topicName)
+	oneEligible := slices.ContainsFunc(t.Partitions, func(p metadata.Partition) bool { return len(p.ISR)+len(p.ELR) < 2 })
+	if (kind != allIntact || oneEligible) && !w.run(w.nowMs+20_000, inSync) {
 		return false
 	}
 	w.note("outage: %s (node %d)", kind, victim.id)
