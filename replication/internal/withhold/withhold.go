@@ -55,15 +55,24 @@ func (p Peer) eligible() bool { return p.InELR && p.Serving && p.Online }
 // extends reports whether the peer has every record of a log, and more. Without a History, a more complete
 // log is assumed to.
 func (p Peer) extends(log partition.Position) bool {
+	return p.History == nil || p.Log.LogEndOffset > log.LogEndOffset && p.has(log)
+}
+
+// has reports whether a peer with a History has every record of a log.
+func (p Peer) has(log partition.Position) bool {
 	switch {
-	case p.History == nil:
-		return true
-	case p.Log.LogEndOffset <= log.LogEndOffset:
+	case p.Log.LogEndOffset < log.LogEndOffset:
 		return false
 	case log.LogEndOffset <= p.History.HighWatermark:
 		return true
 	}
 	return log.LastEpoch != record.NoLeaderEpoch && p.History.EpochAt(log.LogEndOffset-1) == log.LastEpoch
+}
+
+// contests reports whether the peer has records of a later epoch in place of the last ones of a log.
+func (p Peer) contests(log partition.Position) bool {
+	knowsEpochs := p.History != nil && log.LastEpoch != record.NoLeaderEpoch
+	return knowsEpochs && !p.has(log) && p.History.EpochAt(p.Log.LogEndOffset-1) > log.LastEpoch
 }
 
 // View is the input of a decision.
@@ -144,9 +153,23 @@ func (v View) Refuter() partition.BrokerID {
 }
 
 // seconded reports whether enough peers have a Vouched log's committed records to stand in for those
-// that are down.
+// that are down. One that contests the log cannot, because only the others can tell which is right.
 func (v View) seconded() bool {
-	return v.Vouched && v.countPeers(func(p Peer) bool { return p.Reported && p.Log.LogEndOffset >= v.CommittedEnd }) >= max(1, v.MinInSync-1)
+	return v.Vouched && v.countPeers(func(p Peer) bool { return v.isWitness(p) && !p.contests(v.Log) }) >= max(1, v.MinInSync-1)
+}
+
+// isWitness reports whether a peer has shown a log that reaches the end of the local committed records.
+func (v View) isWitness(p Peer) bool { return p.Reported && p.Log.LogEndOffset >= v.CommittedEnd }
+
+// overruledBy reports whether a peer that contests a Vouched log has every committed record. If a commit
+// needs two replicas, each is on some peer, so this one must have all that the others have. The local
+// log then ends with records that were never committed, and its disk may have dropped their truncation.
+func (v View) overruledBy(p Peer) bool {
+	if v.MinInSync < 2 || !p.contests(v.Log) {
+		return false
+	}
+	replacesCommitted := p.History.EpochAt(v.CommittedEnd-1) > v.Log.LastEpoch
+	return !replacesCommitted && !v.anyPeer(func(other Peer) bool { return !v.isWitness(other) || !p.has(other.Log) })
 }
 
 // unheard reports whether no peer has reported although one could. This broker is then probably the one
@@ -185,8 +208,9 @@ func (v View) countPeers(f func(Peer) bool) (count int) {
 
 // best returns the peer with the most complete log, or NoBroker if none beats the local log.
 //
-// A Vouched log yields only to one that extends it. A later epoch is not enough: a short-lived leader
-// may have written it over records that a still later one has committed, without a record of its own.
+// A Vouched log yields only to one that extends or overrules it. A later epoch is not enough: a
+// short-lived leader may have written it over records that a still later one has committed, without a
+// record of its own.
 func (v View) best() partition.BrokerID {
 	logs := []partition.Position{v.Log}
 	for _, p := range v.Peers {
@@ -197,7 +221,7 @@ func (v View) best() partition.BrokerID {
 	compare := partition.Completeness(logs)
 	id, best := partition.NoBroker, v.Log
 	for _, p := range v.Peers {
-		if p.Reported && p.Log.LogEndOffset >= v.CommittedEnd && compare(p.Log, best) > 0 && (!v.Vouched || p.extends(v.Log)) {
+		if v.isWitness(p) && compare(p.Log, best) > 0 && (!v.Vouched || p.extends(v.Log) || v.overruledBy(p)) {
 			id = p.ID
 			best = p.Log
 		}

@@ -106,13 +106,54 @@ func TestDecide_Vouched(t *testing.T) {
 		"a longer log without a history":       {vouchedView(0, ofKafka), Nominate},
 		"continued in a later epoch":           {vouchedView(0, logOf(80, 120, 5, 0, 6, 100)), Nominate},
 		"committed, with too many epochs":      {vouchedView(0, logOf(100, 120, 15, 110)), Nominate},
-		"overwritten by a short-lived epoch":   {vouchedView(0, logOf(80, 120, 5, 0, 6, 99)), Lead},
 		"two unknown epochs do not match":      {emptied, Lead},
 		"an epoch without records":             {vouchedView(0, emptyEpoch), Lead},
 	} {
 		if got, _ := test.view.Decide(); got != test.want {
 			t.Errorf("%s: action %d, want %d", name, got, test.want)
 		}
+	}
+}
+
+// A peer has other records than the end of the local log, of a later epoch. Either a short-lived leader has
+// written them, or the local disk has dropped them.
+func TestDecide_Contested(t *testing.T) {
+	later, equal, eligibleDown := logOf(80, 120, 5, 0, 6, 90), logOf(80, 100, 5, 0), Peer{ID: 3, InELR: true}
+	outdated := Peer{ID: 3, Log: logOf(80, 85, 5, 0).Log}
+	commitsAlone := vouchedView(0, later, later)
+	commitsAlone.MinInSync = 1
+	for name, test := range map[string]struct {
+		view View
+		want Action
+	}{
+		"the third has them too":            {vouchedView(0, later, later), Nominate},
+		"and both logs are shorter":         {vouchedView(0, logOf(80, 95, 5, 0, 6, 90), logOf(80, 92, 5, 0, 6, 90)), Nominate},
+		"the third has neither":             {vouchedView(0, later, logOf(80, 90, 5, 0)), Nominate},
+		"there is no third":                 {vouchedView(0, later), Nominate},
+		"the third has the local records":   {vouchedView(0, later, equal), Lead},
+		"or some of them":                   {vouchedView(0, later, logOf(80, 91, 5, 0)), Lead},
+		"or may have lost them":             {vouchedView(0, later, logOf(0, 0)), Lead},
+		"they were committed alone":         {commitsAlone, Lead},
+		"they are known to be committed":    {vouchedView(0, logOf(70, 120, 5, 0, 6, 79), logOf(70, 120, 5, 0, 6, 79)), Lead},
+		"the third is down":                 {vouchedView(0, later, eligibleDown), Wait},
+		"for too long":                      {vouchedView(10, later, eligibleDown), Lead},
+		"and its report is outdated":        {vouchedView(10, later, outdated), Lead},
+		"a continued log contests nothing":  {vouchedView(0, logOf(80, 120, 5, 0, 6, 100), eligibleDown), Nominate},
+		"nor does an epoch without records": {vouchedView(0, logOf(80, 100, 5, 0, 6, 100), eligibleDown), Lead},
+	} {
+		if got, _ := test.view.Decide(); got != test.want {
+			t.Errorf("%s: action %d, want %d", name, got, test.want)
+		}
+	}
+}
+
+func TestHas(t *testing.T) {
+	log := partition.Position{LastEpoch: 5, LogEndOffset: 100}
+	if logOf(80, 99, 5, 0).has(log) {
+		t.Error("a shorter log has all records of its epoch")
+	}
+	if !logOf(100, 120, 15, 110).has(log) {
+		t.Error("a log that has committed as far lacks records whose epoch its history omits")
 	}
 }
 
