@@ -57,9 +57,9 @@ func TestNewReader_RefusesUTF16WithoutItsMark(t *testing.T) {
 	cases := map[string]bool{
 		"k\x00v\n": false, "key\x00value\x00\n": false, "\x00\x00\n": false, "a\x00b\x00c\nlonger\x00x\n": false, "k\x00v": false,
 		"a long line\x00with\x00two": false, "\x00\x00\x00\x00\x01{1}\n\x00\x00\x00\x00\x01{2}\n": false, "a\nb\n": false, "ab\nc": false,
-		"log line 1\n\x00\x00\x00\x00log line 2\n": false, "hi\n\x00\x00\x00\x00\x02{}\n": false,
+		"log line 1\n\x00\x00\x00\x00log line 2\n": false, "hi\n\x00\x00\x00\x00\x02{}\n": false, "ab\nc\x00d\x00e\x00": false,
 	}
-	for _, text := range []string{"ab\nc\n", "a\r\nb", "Michał\r\nBob", "Michał", "茶\n水\n", "\nab\n", "a\nb\n", "thanks 😊\r\nok\r\n", "city: 上海\ncity: Rome\n"} {
+	for _, text := range []string{"ab\nc\n", "a\r\nb", "Michał\r\nBob", "Michał", "茶\n水\n", "\nab\n", "\n茶水茶水", "a\nb\n", "thanks 😊\r\nok\r\n", "city: 上海\ncity: Rome\n"} {
 		cases[string(encodeUTF16(binary.LittleEndian, text)[2:])] = true
 		cases[string(encodeUTF16(binary.BigEndian, text)[2:])] = true
 	}

@@ -109,6 +109,8 @@ func TestRead(t *testing.T) {
 		{"name\n\"a, b\"\n\"c, d\"", Options{}, `:{"name":"a, b"} :{"name":"c, d"}`},
 		{"value\na;b\nc;d", Options{}, ":a;b :c;d"},
 		{"n\n" + strings.Repeat("a\n", titleRows) + "a;b\nc;d", Options{}, strings.Repeat(`:{"n":"a"} `, titleRows) + `:{"n":"a;b"} :{"n":"c;d"}`},
+		{"n\n" + strings.Repeat("a\n", titleRows-1) + "a;b\nc;d", Options{}, strings.Repeat(`:{"n":"a"} `, titleRows-1) + `:{"n":"a;b"} :{"n":"c;d"}`},
+		{"a,b\n1,2\n1,2,3", Options{}, "line 3 has 3 cells, but the first row names 2 columns"},
 		{"a,b\n1,2\n1", Options{}, "line 3 has 1 cells, but the first row names 2 columns"},
 		{"1,tea\n2,coffee", Options{}, `line 1: the first row must name the columns, but cell 1 is "1"`},
 		{"a,a\n1,2", Options{}, `line 1: two columns are called "a"`},
