@@ -142,7 +142,7 @@ func (all *balancers) start(b *balancer, moves []balance.Move) {
 	for _, m := range moves {
 		b.note("node %d balances: %+v", b.id, m.Placement)
 		all.reasons[m.Reason]++
-		all.copies += len(m.Added())
+		all.copies += all.copiesFor(m)
 		if all.starting != nil {
 			all.starting(m)
 		}
@@ -161,6 +161,22 @@ func (all *balancers) start(b *balancer, moves []balance.Move) {
 		}
 		b.do(retryMs, func() { b.busy = false })
 	})
+}
+
+// copiesFor returns how many replicas a move begins to copy. If the controller dies before a broker learns that its
+// moves were committed, the broker requests them again, which copies nothing more.
+func (w *world) copiesFor(m balance.Move) int {
+	t, exists := w.metadata().Topic(m.Topic)
+	if !exists {
+		return 0
+	}
+	copies := 0
+	for _, id := range m.Added() {
+		if !slices.Contains(t.Partitions[m.Partition].Replicas, metadata.BrokerID(id)) {
+			copies++
+		}
+	}
+	return copies
 }
 
 // counts returns the replicas on each broker, from ID 1 on, or nil while a partition is moving.
