@@ -2,10 +2,12 @@ package brokertest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -30,7 +32,8 @@ func (c *Cluster) WriteKeys(client *kgo.Client, topic string, keys ...string) (f
 
 // FetchCommitted reads the committed records of a topic's partition 0 in small fetches, up to the first
 // error. It is for logs that may be damaged: a kgo consumer would retry CORRUPT_MESSAGE without a
-// backoff, which stops virtual time.
+// backoff, which stops virtual time. It retries KAFKA_STORAGE_ERROR a few times, because a leader gives
+// that error until it has read the list of the segments that a restore has just found.
 func FetchCommitted(ctx context.Context, client *kgo.Client, topic string) (records []*kgo.Record) {
 	admin := kadm.NewClient(client)
 	topics, err := admin.ListTopics(ctx, topic)
@@ -41,6 +44,7 @@ func FetchCommitted(ctx context.Context, client *kgo.Client, topic string) (reco
 	if err != nil {
 		return nil
 	}
+	retries := 5
 	for offset := starts[topic][0].Offset; ; {
 		request, partition := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
 		request.IsolationLevel, partition.FetchOffset, partition.PartitionMaxBytes = 1, offset, 300
@@ -51,6 +55,11 @@ func FetchCommitted(ctx context.Context, client *kgo.Client, topic string) (reco
 		}
 		fetched, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Topic: topic, Offset: offset, IsolationLevel: kgo.ReadCommitted()},
 			&response.Topics[0].Partitions[0], kgo.DefaultDecompressor(), nil)
+		if errors.Is(fetched.Err, kerr.KafkaStorageError) && retries > 0 {
+			retries--
+			time.Sleep(200 * time.Millisecond)
+			continue
+		}
 		records = append(records, fetched.Records...)
 		if next <= offset {
 			return records
